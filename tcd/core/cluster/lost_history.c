@@ -187,14 +187,33 @@ bool firewall_needs_record(const struct registry *registry, const struct vm *vm)
            vm->state != VM_DELETED && !vm->recall.is_firewall_partial;
 }
 
-/* An owner who was removed or added after the recovery may have reviewed it before that. */
+/* Any administrator's review counts. One who was removed or added after the recovery may have
+ * reviewed it before that. Only a further administrator's key need not be a user's. */
+static bool is_unreviewed(const struct registry *registry, const struct vm *vm)
+{
+    const struct owner_table table = disk_owner_table(&vm->disk);
+    bool has_reviewer = false;
+
+    for (unsigned i = 0; i < table.count; i++) {
+        const struct digest *key_id = &table.owners[i].key_id;
+        const struct user *user = registry_user_by_key(registry, key_id);
+
+        if (table.owners[i].role != OWNER_ADMIN ||
+            (!user && !digest_equal(key_id, &vm->customer))) {
+            continue;
+        }
+        if (!user || user->unreviewed_s == 0 || user->decided >= lost_history_now(registry)) {
+            return false;
+        }
+        has_reviewer = true;
+    }
+    return has_reviewer;
+}
+
 static bool firewall_may_open(const struct registry *registry, const struct vm *vm,
                               const struct audit_fact *fact)
 {
-    const struct user *owner = registry_user_by_key(registry, &vm->customer);
-
-    return fact->is_trusted && fact->number != 0 && owner && owner->unreviewed_s != 0 &&
-           owner->decided < lost_history_now(registry);
+    return fact->is_trusted && fact->number != 0 && is_unreviewed(registry, vm);
 }
 
 /* Returns whether these are exactly the fact's rules. Rules that are unknown allow nothing. */

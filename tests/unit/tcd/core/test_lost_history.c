@@ -149,6 +149,17 @@ TEST(a_firewall_of_unknown_order_or_after_the_review_only_closes)
     assert_string_equal(guest()->guest.allow, "tcp/22");
 }
 
+TEST(the_review_of_any_administrator_keeps_a_firewall_from_opening)
+{
+    fixture_must(&fixture, fixture_vm_command(&fixture, COMMAND_VM_LOCATED, GUEST));
+    fixture_must(&fixture,
+                 fixture_owners_change(&guest()->disk, (const enum owner_role[]){
+                                                           OWNER_ADMIN, OWNER_ADMIN, OWNER_NONE}));
+    acknowledge(FIXTURE_BOB);
+    recall(lose(allow(&lost, "tcp/22,tcp/443")));
+    assert_string_equal(guest()->guest.allow, "tcp/22");
+}
+
 TEST(an_older_firewall_replaces_neither_unknown_rules_nor_the_owners_new_ones)
 {
     struct audit_fact fact = lose(allow(&lost, "all"));
