@@ -58,6 +58,7 @@ enum {
     LEVEL_TOKEN_ISSUER = 8,   /* an owner can choose the issuer of a VM's tokens */
     LEVEL_SPREAD = 8,         /* VMs of a group are kept on different nodes */
     LEVEL_RESCUE_BOOTS = 8,   /* owners boot rescue images */
+    LEVEL_LATE_ATTACH = 8,    /* a suspension gives up the attachment that it has overtaken */
     LEVEL_LATEST = 8,         /* that this version knows */
 };
 

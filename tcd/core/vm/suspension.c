@@ -250,6 +250,10 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
         }
         return false;
     }
+    /* A host that shuts down saves the VM unasked, and the memory fits only the disks it had. */
+    if (registry_level(registry) >= LEVEL_LATE_ATTACH) {
+        second_disks_give_up_attaching(registry, vm, "the VM was suspended before it got the disk");
+    }
     if (suspension->phase != SUSPENSION_REQUESTED) {
         ownership_note_action(registry, vm, ACTION_SUSPEND);
         suspension->wake = WAKE_AFTER_SHUTDOWN;

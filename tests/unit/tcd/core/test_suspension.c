@@ -278,6 +278,15 @@ TEST(a_host_that_shuts_down_does_not_get_its_vm_back_before_it_has_returned)
     assert_string_equal(pending_names(), "restart@2");
 }
 
+TEST(a_disk_that_is_added_while_the_host_saves_the_vm_is_detached_again)
+{
+    run_with(ALONE, true);
+    assert_done(OF_DISK(COMMAND_DISK_ADDED, DATA));
+    end_saved(vm()->generation);
+    assert_true(suspension_is_saved(vm()));
+    assert_null(data()->vm);
+}
+
 TEST(after_a_recovery_only_an_owner_resumes_it)
 {
     run_with(ALONE, true);
