@@ -147,7 +147,7 @@ proof_has_failed() {
     request=(RunInstances "ImageId=$(image_id blank)" InstanceType=t2.nano MinCount=3 MaxCount=3 ClientToken=short)
     perimeter_ctl quota set carol --vms 2
     endpoint_doom fsync 2
-    refute api "${request[@]}"
+    run ! api "${request[@]}"
     grep -qa short ec2.state
     endpoint_restart
     [ "$(get instanceId "${request[@]}" | wc -l)" = 2 ]
