@@ -187,27 +187,21 @@ bool firewall_needs_record(const struct registry *registry, const struct vm *vm)
            vm->state != VM_DELETED && !vm->recall.is_firewall_partial;
 }
 
-/* Any administrator's review counts. One who was removed or added after the recovery may have
- * reviewed it before that. Only a further administrator's key need not be a user's. */
+/* Any administrator's review counts. One who is no user, or was added after the recovery, may have
+ * reviewed it before the operator removed them. */
 static bool is_unreviewed(const struct registry *registry, const struct vm *vm)
 {
     const struct owner_table table = disk_owner_table(&vm->disk);
-    bool has_reviewer = false;
 
     for (unsigned i = 0; i < table.count; i++) {
-        const struct digest *key_id = &table.owners[i].key_id;
-        const struct user *user = registry_user_by_key(registry, key_id);
+        const struct user *user = registry_user_by_key(registry, &table.owners[i].key_id);
 
-        if (table.owners[i].role != OWNER_ADMIN ||
-            (!user && !digest_equal(key_id, &vm->customer))) {
-            continue;
-        }
-        if (!user || user->unreviewed_s == 0 || user->decided >= lost_history_now(registry)) {
+        if (table.owners[i].role == OWNER_ADMIN &&
+            (!user || user->unreviewed_s == 0 || user->decided >= lost_history_now(registry))) {
             return false;
         }
-        has_reviewer = true;
     }
-    return has_reviewer;
+    return true;
 }
 
 static bool firewall_may_open(const struct registry *registry, const struct vm *vm,

@@ -151,12 +151,20 @@ TEST(a_firewall_of_unknown_order_or_after_the_review_only_closes)
 
 TEST(the_review_of_any_administrator_keeps_a_firewall_from_opening)
 {
+    const struct digest bob = fixture_key_id(FIXTURE_BOB);
+    struct command removal = fixture_command(&fixture, COMMAND_USER_REMOVED);
+
     fixture_must(&fixture, fixture_vm_command(&fixture, COMMAND_VM_LOCATED, GUEST));
     fixture_must(&fixture,
                  fixture_owners_change(&guest()->disk, (const enum owner_role[]){
                                                            OWNER_ADMIN, OWNER_ADMIN, OWNER_NONE}));
     acknowledge(FIXTURE_BOB);
     recall(lose(allow(&lost, "tcp/22,tcp/443")));
+    assert_string_equal(guest()->guest.allow, "tcp/22");
+
+    removal.user_removed.name = registry_user_by_key(fixture.registry, &bob)->name;
+    fixture_must(&fixture, removal);
+    recall(lose(allow(&lost, "all")));
     assert_string_equal(guest()->guest.allow, "tcp/22");
 }
 
