@@ -579,6 +579,7 @@ bool registry_second_disk_is_purgeable(const struct registry *registry, const st
                                        uint64_t horizon_s)
 {
     return disk_is_deleted(disk) && disk->changed_at_s <= horizon_s &&
+           disk_owners_needed_until_s(disk, disk->changed_at_s) <= horizon_s &&
            !disk_awaits_erasure(registry, disk);
 }
 

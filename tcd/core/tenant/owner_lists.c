@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
 
@@ -84,6 +85,13 @@ uint64_t owner_number_floor(const struct registry *registry, const struct disk *
 }
 
 /* --- records --- */
+
+/* The files name the owners of the disk's last run. They are kept for a week from when their node
+ * hears of the deletion, and that node may be away for a while. */
+uint64_t disk_owners_needed_until_s(const struct disk *disk, uint64_t deleted_at_s)
+{
+    return disk->keeps_files && disk->owners.table.size > 0 ? deleted_at_s + DELETION_NOTICE_S : 0;
+}
 
 bool owner_list_fits(struct view list, const struct digest *subject)
 {

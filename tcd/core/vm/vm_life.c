@@ -547,6 +547,7 @@ bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *
 {
     return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
            ownership_notice_until_s(vm) <= horizon_s && vm->guest.cards_held_until_s <= horizon_s &&
+           disk_owners_needed_until_s(&vm->disk, vm->changed_at_s) <= horizon_s &&
            !disk_awaits_erasure(registry, &vm->disk);
 }
 

@@ -1,5 +1,6 @@
 /* The state's rules for owner lists and replaced keys. Every test ends by restoring a snapshot. */
 #include "lib/base/text.h"
+#include "lib/protocol/disk/disk_retention.h"
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/disk/disk_labels.h"
 #include "tcd/core/tenant/accounts.h"
@@ -169,6 +170,22 @@ TEST(only_a_trusted_fact_brings_a_table_back_and_its_list_can_follow)
     fixture_must(&fixture, lost);
     assert_int_equal(disk_owner_list_number(&web()->disk), 1);
     assert_true(owner_number_floor(fixture.registry, &web()->disk) > UINT32_MAX);
+}
+
+TEST(a_deleted_vm_remembers_its_changed_owners_while_its_files_are_kept)
+{
+    struct command deletion;
+
+    assert_verdict_as(ALICE, owners(OWNER_ADMIN, OWNER_NONE, OWNER_NONE), "none");
+    fixture_must(&fixture, fixture_vm_command(&fixture, COMMAND_VM_STOPPED, WEB));
+    deletion = fixture_vm_command(&fixture, COMMAND_VM_DELETED, WEB);
+    deletion.vm.keeps_files = true;
+    deletion.time_s = web()->ticket_expiry_s;
+    assert_verdict_as(ALICE, deletion, "none");
+    fixture_must(&fixture, fixture_vm_command_at(&fixture, COMMAND_DISK_ERASED, WEB, 0));
+    assert_false(registry_vm_is_purgeable(fixture.registry, web(),
+                                          deletion.time_s + UINT64_C(86400) * DISK_KEPT_DAYS));
+    assert_true(registry_vm_is_purgeable(fixture.registry, web(), UINT64_MAX));
 }
 
 /* --- a new key --- */
