@@ -52,9 +52,13 @@ static enum exit_code downloads_add(const struct client_context *client,
     return EXIT_DONE;
 }
 
-/* `vm disk move` leaves local files behind, which hold nothing that the pool lacks. */
+/* `vm disk move` discards the local files, which hold nothing that the pool lacks. Any others may
+ * have diverged, so the user has to choose. */
 static bool has_moved_on(const struct disk_copies *copies, const struct known_copy *local)
 {
+    if (local->stored.area != COPY_AREA_DELETED) {
+        return !local->is_shared && known_copy_is_in_pool(local, copies);
+    }
     for (size_t i = 0; i < copies->count && !local->is_shared; i++) {
         const struct known_copy *copy = &copies->items[i];
 
