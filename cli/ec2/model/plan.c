@@ -59,6 +59,7 @@ enum ec2_state ec2_state_of(const Tccp__Ec2Instance *instance, const Tccp__VmSta
     return is_proven(instance, vm) ? EC2_RUNNING : EC2_PENDING;
 }
 
+/* After a recovery, the node may enforce wider rules than the partial ones that are listed. */
 static bool firewall_differs(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
                              const Tccp__VmStatus *vm)
 {
@@ -67,7 +68,7 @@ static bool firewall_differs(const Tccp__Ec2Records *records, const Tccp__Ec2Rec
 
     return vm->n_cards > 0 &&
            ec2_instance_firewall(records, instance, &wanted, &error) == STATUS_OK &&
-           (firewall_parse(vm->allow, &actual, NULL) != STATUS_OK ||
+           (vm->firewall_partial || firewall_parse(vm->allow, &actual, NULL) != STATUS_OK ||
             !firewall_equal(&wanted, &actual));
 }
 
