@@ -136,9 +136,9 @@ TEST(a_firewall_that_a_recovery_has_left_partial_is_set_again)
     (void)group_join("tcp/22@10.0.0.0/8");
     vm.n_cards = 1;
     vm.allow = protobuf_string("tcp/22@10.0.0.0/8");
-    assert_int_equal(due("running", 1) & 1U << EC2_STEP_FIREWALL, 0);
+    assert_int_equal(due("running", 1) & 1U << EC2_STEP_ALLOW, 0);
     vm.firewall_partial = true;
-    assert_int_not_equal(due("running", 1) & 1U << EC2_STEP_FIREWALL, 0);
+    assert_int_not_equal(due("running", 1) & 1U << EC2_STEP_ALLOW, 0);
 }
 
 TEST(a_tag_cannot_take_the_place_of_the_endpoints_own_labels)
