@@ -43,7 +43,7 @@ story_ceph_node_is_ready()
 # Prints the last line that the guest has reported as saved, once there are three.
 story_ceph_saved()
 {
-    customer vm log demo 2>/dev/null | sed -n 's/^journal: saved line \([0-9]*\).*/\1/p' |
+    customer vm log demo 2>/dev/null | whole_lines | sed -n 's/^journal: saved line \([0-9]*\).*/\1/p' |
         awk '{ last = $1 } END { print last; exit NR < 3 }'
 }
 

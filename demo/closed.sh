@@ -176,7 +176,7 @@ closed_clear()
 # closed_await NAME PATTERN: waits until its console shows that.
 closed_await()
 {
-    wait_until "$closed_patience_s" grep -aqE -- "$2" "$run/$1.log" || {
+    wait_until "$closed_patience_s" console_shows "$1" "$2" || {
         tail -n 20 "$run/$1.log" "$run/$1-qemu.log" >&2
         return 1
     }

@@ -211,3 +211,15 @@ if hash gojq 2>/dev/null; then
         gojq "$@"
     }
 fi
+
+# whole_lines [FILE]: prints the input without an unfinished last line. A serial console delivers a line byte by byte.
+whole_lines()
+{
+    { cat "$@" && echo; } | head -n -1
+}
+
+# console_shows NAME PATTERN: succeeds if a finished line of that machine's console matches.
+console_shows()
+{
+    whole_lines "$run/$1.log" | grep -aE -- "$2" >/dev/null
+}

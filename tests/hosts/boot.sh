@@ -10,7 +10,6 @@
 #   host_reboot NAME                      as `reboot` there would, and waits until it is ready again
 #   host_off NAME                         switches it off
 #   host_software NAME [FOLDER]           what it unpacks over its initrd from its next start on; without FOLDER, nothing
-#   host_shows NAME PATTERN               whether a line on its console matches
 #   host_remembers NAME PATTERN           whether some text in its memory matches, or in that of a guest of its own
 #   host_memory NAME PATTERN              prints the texts there that match
 #   host_evidence NAME FOLDER             a folder as tests/vectors/boots/README.md describes it
@@ -23,11 +22,6 @@ host_variables=/usr/share/OVMF/OVMF_VARS_4M.snakeoil.fd
 # Emulated, it takes about 20 s.
 host_boot_s=180
 
-host_shows()
-{
-    grep -aqE -- "$2" "$run/$1.log"
-}
-
 host_is_off()
 {
     ! process_alive "$1-qemu"
@@ -35,12 +29,12 @@ host_is_off()
 
 host_has_ended_or_shows()
 {
-    host_shows "$@" || host_is_off "$1"
+    console_shows "$@" || host_is_off "$1"
 }
 
 host_ready()
 {
-    wait_until "$host_boot_s" host_has_ended_or_shows "$1" '^host: ready' && host_shows "$1" '^host: ready' || {
+    wait_until "$host_boot_s" host_has_ended_or_shows "$1" '^host: ready' && console_shows "$1" '^host: ready' || {
         printf '%s does not boot\n' "$1" >&2
         tail -n 5 "$run/$1.log" "$run/$1-qemu.log" >&2
         return 1
@@ -144,5 +138,5 @@ host_evidence()
 # More than so many lines.
 host_has_said()
 {
-    [ "$(grep -ac '^host: ' "$run/$1.log")" -gt "$2" ]
+    [ "$(whole_lines "$run/$1.log" | grep -ac '^host: ')" -gt "$2" ]
 }

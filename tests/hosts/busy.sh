@@ -63,7 +63,7 @@ busy_hosts_admit()
 
     for name in n1 n2; do
         host_ready $name
-        host_shows $name '^link: limited'
+        console_shows $name '^link: limited'
         host_evidence $name "$perimeter/$name/boot"
         perimeter_step perimeter_tool policy learn --values --name $name --from "$perimeter/$name/boot" \
             --out "$perimeter/$name/policy"
@@ -73,7 +73,7 @@ busy_hosts_admit()
     perimeter_step perimeter_ctl perimeter apply "$perimeter/manifest.signed" --yes
     for name in n1 n2; do
         eventually 90 tc1 -- perimeter_node_serves $name
-        host_shows $name ' accelerator use=kvm '
+        console_shows $name ' accelerator use=kvm '
     done
 }
 

@@ -59,7 +59,7 @@ is_faster() {
     [[ $output == *"writes to memory too fast"*"throttled by 83%"*"max-pause is 50ms"* ]]
     [[ $output == *"vm policy set web --max-pause"* ]]
     eventually 60 tc1 -- vm_is web running
-    refute host_shows n1 ' migration-pauses '
+    refute console_shows n1 ' migration-pauses '
     eventually 60 n1 -- is_faster n1 $((speed / 2))
 }
 

@@ -118,7 +118,8 @@ END
     waited_for_time tc1 tcd
     closed_guide 'Withdraw the old images'
     closed_eventually carol vm resume web --wait --timeout "${closed_patience_s}s"
-    next=$(carol vm log web | awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
+    next=$(carol vm log web | whole_lines |
+        awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
     closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
 }
 

@@ -67,7 +67,8 @@ in_release() {
 
 @test "the VMs have kept their memory and their disks" {
     closed_eventually carol vm resume suspended --wait --timeout "${closed_patience_s}s"
-    next=$(carol vm log suspended | awk '/count [0-9]/ { last = $NF + 0 } END { print last ? last + 1 : "[1-9]" }')
+    next=$(carol vm log suspended | whole_lines |
+        awk '/count [0-9]/ { last = $NF + 0 } END { print last ? last + 1 : "[1-9]" }')
     closed_eventually closed_guest_shows suspended "count $next"
     vm_stop suspended
     vm_start stopped

@@ -39,7 +39,7 @@ save()
 wait_for_agent()
 {
     host_ready node
-    wait_until 30 host_shows node coordinator-connection-lost
+    wait_until 30 console_shows node coordinator-connection-lost
 }
 
 # boot NAME IMAGE [OPTION...]: one boot of the machine that knows the good image, with the variables of $variables.

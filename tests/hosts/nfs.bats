@@ -90,7 +90,7 @@ has_ended_or_passed() {
     switches_on 2
     for name in n1 n2; do
         host_ready $name
-        host_shows $name ' /shared nfs4 '
+        console_shows $name ' /shared nfs4 '
         host_evidence $name "$perimeter/$name/boot"
         perimeter_step perimeter_tool policy learn --values --name $name --from "$perimeter/$name/boot" \
             --out "$perimeter/$name/policy"
@@ -100,7 +100,7 @@ has_ended_or_passed() {
     perimeter_ctl perimeter apply "$perimeter/manifest.signed" --yes
     for name in n1 n2; do
         eventually 90 tc1 -- perimeter_node_serves $name
-        host_shows $name ' accelerator use=kvm '
+        console_shows $name ' accelerator use=kvm '
     done
     customer vm launch "$perimeter/image" --name web --node n1 --location file:///images --may-migrate --after 5s \
         --wait --timeout 200s
@@ -109,7 +109,7 @@ has_ended_or_passed() {
         perimeter_ctl vm migrate web --node $name --wait --timeout 300s
         eventually 60 tc1 -- has_ended_or_passed $name $(($(round_on $name) + 3))
         refute host_remembers $name 'wrong blocks: 1'
-        host_shows $name 'disk-set-up .* direct=1'
+        console_shows $name 'disk-set-up .* direct=1'
     done
     round=$(round_on n2)
     process_signal n2-qemu -KILL

@@ -89,7 +89,7 @@ block_damage() {
 @test "a stop and a start replace the damaged copy" {
     customer vm stop web --force --yes --wait --timeout 5m
     customer vm start web --wait --timeout 5m
-    host_shows n1 image-cache-damaged
+    console_shows n1 image-cache-damaged
     eventually 180 n1 -- shows 'read all' customer vm log web
     refute shows damaged customer vm get web
 }

@@ -116,8 +116,8 @@ host_tried() {
 is_refused() {
     local reason=$1 subject=$2 line tried explained
 
-    eventually 90 host tc1 tc2 tc3 -- host_shows host " refused-by-coordinator .*reason=$reason .*$subject"
-    refute host_shows host ' registered '
+    eventually 90 host tc1 tc2 tc3 -- console_shows host " refused-by-coordinator .*reason=$reason .*$subject"
+    refute console_shows host ' registered '
     explained=$(perimeter_ctl node explain host || [ $? = 3 ])
     printf '%s\n' "$explained"
     grep -qE "$reason" <<<"$explained"
@@ -144,7 +144,7 @@ changed_root() {
 @test "a machine that boots the image for which its policy was made is let in by coordinators outside it" {
     boots "$perimeter/good.img"
     eventually 90 host tc1 tc2 tc3 -- node_is host live
-    eventually 20 host -- host_shows host ' registered '
+    eventually 20 host -- console_shows host ' registered '
     [ "$(perimeter_json .registration node get host)" = "$(host_field registered registration)" ]
     perimeter_ctl node list | grep -E '^host +good'
     [ "$(host_tried)" = accepted ]
@@ -180,7 +180,7 @@ changed_root() {
     lines=$(grep -ac '^host: ' "$run/host.log")
     host_say host rules
     wait_until 20 host_has_said host "$lines"
-    host_shows host '^host: rules refused'
+    console_shows host '^host: rules refused'
     grep -q ' /etc/ima/ima-policy ' "$perimeter/shown/ima.txt"
 }
 
@@ -200,7 +200,7 @@ changed_root() {
     lines=$(grep -ac '^host: ' "$run/host.log")
     host_say host stranger
     wait_until 20 host_has_said host "$lines"
-    host_shows host '^host: it ran'
+    console_shows host '^host: it ran'
     eventually 60 host tc1 tc2 tc3 -- node_is host quarantined
     run -3 perimeter_ctl node explain host
     [[ $output == *file-not-allowed*/run/busybox* ]]
@@ -216,7 +216,7 @@ changed_root() {
     key=$(host_field registered key)
     [ -n "$key" ]
     host_reboot host
-    eventually 90 host tc1 tc2 tc3 -- host_shows host ' registered '
+    eventually 90 host tc1 tc2 tc3 -- console_shows host ' registered '
     [ "$(host_field registered registration)" -gt "$registration" ]
     [ "$(host_field registered key)" != "$key" ]
     eventually 20 host tc1 tc2 tc3 -- node_is host live
@@ -303,7 +303,7 @@ changed_root() {
 }
 
 @test "a customer's VM runs there under KVM" {
-    host_shows host ' accelerator use=kvm '
+    console_shows host ' accelerator use=kvm '
     # As KVM told the launcher.
     [[ $(perimeter_ctl node get host -o json) == *x86-64-v[234]* ]]
     customer vm launch "$perimeter/image" --name web --location file:///images --wait --timeout 200s

@@ -47,7 +47,8 @@ node_of() {
 
 # The last row that the guest has said it has committed, in this run.
 committed() {
-    customer vm log "$1" --tail 20 2>/dev/null | sed -n 's/^db: committed \([0-9]*\) of.*/\1/p' | tail -n 1
+    customer vm log "$1" --tail 20 2>/dev/null | whole_lines |
+        sed -n 's/^db: committed \([0-9]*\) of.*/\1/p' | tail -n 1
 }
 
 has_committed_above() {

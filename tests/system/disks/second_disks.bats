@@ -87,7 +87,7 @@ log_has() {
 
 # written VM DISK: the last record that the guest has said is durable, in this run.
 written() {
-    customer vm log "$1" --tail 40 2>/dev/null | sed -n "s/^$2: wrote \([0-9]*\) of.*/\1/p" | tail -n 1
+    customer vm log "$1" --tail 40 2>/dev/null | whole_lines | sed -n "s/^$2: wrote \([0-9]*\) of.*/\1/p" | tail -n 1
 }
 
 has_written_above() {

@@ -132,7 +132,7 @@ END
     launch debian --network lan --user-data debian.yaml
     scan_until log_has 'boot 1 has'
     [ "$healthy" -gt 0 ]
-    scan_until log_has 'boot 2 has'
+    scan_until log_has 'boot 2 has: .*\.'
     log_has 'boot 2 has: kvm kvm_amd\.'
     scan_until has_been_healthy $((healthy + 20))
     customer vm reboot debian --grace 10m

@@ -70,10 +70,10 @@ setup()
     cd "$perimeter" || return
 }
 
-# guest_reports FILE: stores the guest's boot id and CPU flags.
+# guest_reports FILE: stores the guest's boot id and CPU flags, without the line ending, which may not have arrived yet.
 guest_reports()
 {
-    customer vm log web 2>/dev/null | grep -a '^boot .* end' | tail -n 1 >"$1"
+    customer vm log web 2>/dev/null | grep -ao '^boot .* end' | tail -n 1 >"$1"
     [ -s "$1" ]
 }
 

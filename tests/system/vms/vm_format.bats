@@ -64,7 +64,7 @@ echo "uuid $(cat /sys/class/dmi/id/product_uuid)"
 END
     customer vm launch image --name web --user-data user-data --wait
     vm_has web '.guest_version == 4'
-    eventually 120 n1 -- has_printed web '^uuid '
+    eventually 120 n1 -- has_printed web '^uuid [0-9a-f-]\{36\}'
     grep -q '^class 0x030000 cx16 0' web.log
     id=$(customer vm get web -o json | jq -r .vm)
     grep -q "^uuid ${id:0:8}-${id:8:4}-8${id:13:3}-" web.log
