@@ -81,6 +81,7 @@ static enum status unlock(const struct client_context *client, const struct scop
         return refuse(refusal, REFUSAL_PROOF, "the disk was created under another name or id");
     }
     initial = owner_list_of_deed(&key->id, &deed);
+    key->maker = initial.table.first;
     TRY(owner_list_verify(protobuf_view(disk->owner_list), &initial, &scope.perimeter_id,
                           &key->owners, refusal));
     status = client ? owner_memory_check(client, &key->owners, refusal) : STATUS_OK;
@@ -108,12 +109,27 @@ static bool is_admin(const struct owner_table *table, const struct digest *key_i
     return owner_table_find(table, key_id).role == OWNER_ADMIN;
 }
 
+static struct digest stranger_of(const struct disk_key *key, const struct owner_table *of_vm)
+{
+    const struct owner_table *of_disk = &key->owners.table;
+
+    for (unsigned i = 0; i < of_disk->count; i++) {
+        if (of_disk->owners[i].role == OWNER_ADMIN &&
+            !is_admin(of_vm, &of_disk->owners[i].key_id)) {
+            return of_disk->owners[i].key_id;
+        }
+    }
+    /* The maker has chosen the key, and may have left the list since. */
+    return is_admin(of_vm, &key->maker) ? (struct digest){{0}} : key->maker;
+}
+
 enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                           struct disk_key *key, struct refusal *refusal)
 {
     const struct owner_table *of_vm = &vm->owners.table, *of_disk = &key->owners.table;
 
     TRY(unlock(vm->client, &vm->scope, vm->owner, disk, key, refusal));
+    key->stranger = stranger_of(key, of_vm);
     /* Whoever made either may have left since. Both have then been made in one account. */
     if (of_vm->number > 0 || of_disk->number > 0) {
         return view_equal(protobuf_view(disk->customer), protobuf_view(vm->status->customer))
@@ -131,9 +147,6 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                       "%s was launched by a key that is not an owner of the disk %s", vm->name,
                       key->name);
-    }
-    if (of_disk->count > 1 && !is_admin(of_vm, &of_disk->owners[1].key_id)) {
-        key->stranger = of_disk->owners[1].key_id;
     }
     return STATUS_OK;
 }

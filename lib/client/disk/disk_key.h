@@ -13,7 +13,8 @@ struct disk_key {
     struct secret key;
     struct bytes deed;        /* of one that was made here */
     struct bytes origin;      /* its box; empty: the disk began empty */
-    struct digest stranger;   /* the key id of an owner who does not own the VM; zeroes: none */
+    struct digest maker;      /* the key id in the deed of one that was listed */
+    struct digest stranger;   /* a key id that has this key, but does not own the VM; or zeroes */
     struct bytes owner_list;  /* of one that was made here, if its VM has a list */
     struct owner_list owners; /* of one that was listed; it points into the listing */
     bool accepts_other_owners, has_other_owners; /* as in struct owned_vm */

@@ -2,6 +2,7 @@
 #include "lib/client/disk/disk_key.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/vm/owner_draft.h"
 
 #include "tests/support/vm/vm.h"
 
@@ -135,4 +136,31 @@ TEST(an_owner_of_the_disk_who_does_not_own_the_vm_is_named)
     assert_ok(
         disk_key_open(vm_of(fixture, fixture->cust_sign, NULL, &room), &disk, &opened, &refusal));
     assert_true(digest_equal(&opened.stranger, &peer));
+}
+
+TEST(a_maker_who_has_left_the_disks_owner_list_is_named)
+{
+    const struct vm_fixture *fixture = *state;
+    const struct view maker = private_key_spki(fixture->stranger);
+    const struct digest maker_id = sha256(maker);
+    OWN(disk_key) struct disk_key made = {0}, opened = {0};
+    OWN(bytes) struct bytes list = {0};
+    Tccp__VmStatus status = TCCP__VM_STATUS__INIT;
+    struct owner_list initial;
+    struct owner_draft draft;
+    struct refusal refusal;
+    struct held_vm room;
+    Tccp__LastingDisk disk;
+
+    assert_ok(disk_key_make(vm_of(fixture, fixture->stranger, NULL, &room), "data", &made));
+    initial = owner_list_initial(&made.id, maker, (struct view){0});
+    draft = owner_draft_begin(&initial, (struct view){0}, 0, secret_view(&made.key));
+    owner_draft_replace(&draft, &maker_id, private_key_spki(fixture->cust_sign));
+    assert_ok(owner_draft_sign(&draft, &fixture->scope.perimeter_id, fixture->stranger, &list));
+    disk = listed(&made);
+    disk.owner_list = protobuf_data(bytes_view(&list));
+    (void)vm_of(fixture, fixture->cust_sign, NULL, &room);
+    room.owned.status = &status;
+    assert_ok(disk_key_open(&room.owned, &disk, &opened, &refusal));
+    assert_true(digest_equal(&opened.stranger, &maker_id));
 }
