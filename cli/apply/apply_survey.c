@@ -175,6 +175,8 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
             difference_add(survey, field);
         }
     }
+    /* After a recovery, the node may still enforce more rules than are listed. */
+    survey->difference.allow |= vm->status->firewall_partial && wanted->settings.network_count > 0;
     return STATUS_OK;
 }
 
