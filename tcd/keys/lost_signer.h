@@ -2,7 +2,8 @@
  * What the coordinator of a lost epoch has signed and left on the nodes.
  *
  * Invariants:
- * - Only the key that the last recovery order names counts. Its seed was lost, but never replaced.
+ * - Only the key that the last recovery order names counts. Its seed may leak later, so
+ *   tcd/core/cluster/lost_history.h keeps its facts away from the VMs of later epochs.
  * - The order is verified here, because a state that was handed over may be forged.
  * - Closed members accept no key that an ordinary member has had.
  */

@@ -36,7 +36,7 @@ struct audit_fact {
     struct view allow; /* Borrowed. */
     /* Whoever verifies the fact sets these two. */
     uint64_t position; /* The first number of its log's era, plus its index there. */
-    bool is_trusted;   /* A seed that has not been replaced vouches for it. */
+    bool is_trusted;   /* The current seed vouches for it, or the one that was lost. */
 };
 
 /* Returns false if the entry is a refusal, or if nobody needs to know of its loss. */

@@ -3,6 +3,7 @@
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
+#include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/health/health.h"
@@ -204,10 +205,13 @@ static bool is_unreviewed(const struct registry *registry, const struct vm *vm)
     return true;
 }
 
+/* Rules of an era before the backup's were lost by an earlier recovery, which had its own review.
+ */
 static bool firewall_may_open(const struct registry *registry, const struct vm *vm,
                               const struct audit_fact *fact)
 {
-    return fact->is_trusted && fact->number != 0 && is_unreviewed(registry, vm);
+    return fact->is_trusted && fact->number > era_floor(registry->perimeter.lost.first_era) &&
+           is_unreviewed(registry, vm);
 }
 
 /* Returns whether these are exactly the fact's rules. Rules that are unknown allow nothing. */
@@ -255,17 +259,19 @@ static enum fact_fate firewall_fate(const struct registry *registry, const struc
 }
 
 /* The number stays in the lost era. A node that has the owner's rules of that number, or later
- * ones, therefore keeps them for as long as the VM runs there. */
+ * ones, therefore keeps them for as long as the VM runs there. A forged number can outdate the
+ * owner's last rules, so the owner is asked to check any rules that are not verified. */
 static void firewall_recall(struct registry *registry, struct vm *vm, const struct audit_fact *fact)
 {
     struct firewall_text text;
 
-    vm->recall.is_firewall_partial = !firewall_after(registry, vm, fact, &text);
+    vm->recall.is_firewall_partial =
+        !firewall_after(registry, vm, fact, &text) || !fact->is_trusted;
     guest_set_allow(&vm->guest, &text);
     vm->guest.allow_number = fact->number ?: vm->guest.allow_number + 1;
     entry_begin(registry, command_kind_name(COMMAND_VM_ALLOWED));
     audit_text(registry, "allow", vm->guest.allow);
-    if (!vm->recall.is_firewall_partial && fact->is_trusted) {
+    if (!vm->recall.is_firewall_partial) {
         audit_number(registry, "allow-number", fact->number);
     }
 }
@@ -369,9 +375,20 @@ static bool is_about_node(const struct audit_fact *fact)
            fact->kind == FACT_NODE_CORDONED;
 }
 
+/* A lost seed may have leaked, and its key still vouches for facts after the next rotation. */
+static bool is_about_later_vm(const struct registry *registry, const struct audit_fact *fact)
+{
+    const struct perimeter *perimeter = &registry->perimeter;
+    const struct vm *vm = registry_vm(registry, &fact->id);
+
+    return vm && perimeter->lost.epoch < perimeter->lost_epoch &&
+           registry_vm_epoch(registry, vm) > perimeter->lost_epoch;
+}
+
 enum fact_fate lost_history_fate(const struct registry *registry, const struct audit_fact *fact)
 {
-    if (era_of(fact->position) >= registry->perimeter.lost.end_era) {
+    if (era_of(fact->position) >= registry->perimeter.lost.end_era ||
+        is_about_later_vm(registry, fact)) {
         return FATE_OUTDATED;
     }
     if (fact->kind == FACT_MANUAL) {

@@ -5,6 +5,7 @@
  *
  * - A record holds the position of the last decision about it, and only a later fact changes it.
  *   Whatever is decided after the recovery is later than every lost fact.
+ * - No fact changes a VM that was launched in an epoch after the lost one.
  * - A fact never adds a user, admits a node, ends a hold or erases anything.
  * - A fact changes the owners only if it is trusted, and only to what an administrator has signed.
  * - A fact that is not trusted never outdates a removal, a revocation or a hold.

@@ -80,18 +80,13 @@ static uint64_t propose_if_news(struct reconcile_context *context, struct audit_
     return fact.number;
 }
 
-static bool is_signed(const struct reconcile_context *context, const struct signed_message *message)
-{
-    return found_label_verify(context, message, NULL) == STATUS_OK;
-}
-
 static void orphan_keep(struct firewall_records *records, const struct audit_fact *fact,
                         const struct signed_message *message)
 {
     struct orphan *orphan = table_find(&records->orphans, &fact->id);
 
     if (fact->allow.size == 0 || (orphan && orphan->fact.number >= fact->number) ||
-        !is_signed(records->context, message)) {
+        found_label_verify(records->context, message, NULL) != STATUS_OK) {
         return;
     }
     free(table_remove(&records->orphans, &fact->id));
@@ -139,7 +134,7 @@ static uint64_t record_receive(struct firewall_records *records, const struct no
     if (!is_news(context, &fact)) {
         return 0;
     }
-    fact.is_trusted = is_signed(context, &message);
+    fact.is_trusted = found_label_verify(context, &message, NULL) == STATUS_OK;
     if (!fact.is_trusted &&
         registry_vm(context_registry(context), &fact.id)->owner.node != node->id) {
         return 0;

@@ -2,6 +2,7 @@
 #include "lib/perimeter/era.h"
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/health/health.h"
+#include "tcd/core/state.h"
 #include "tests/support/base/test.h"
 #include "tests/support/vm/guest_fixture.h"
 
@@ -135,6 +136,41 @@ TEST(an_unverified_firewall_only_closes_until_it_is_verified)
     recall(fact);
     assert_string_equal(guest()->guest.allow, "tcp/22,tcp/80,udp/25");
     assert_false(guest()->recall.is_firewall_partial);
+}
+
+TEST(an_unverified_firewall_is_reported_even_if_it_opens_nothing)
+{
+    struct audit_fact fact = lose(allow(&lost, "tcp/22"));
+
+    fact.is_trusted = false;
+    recall(fact);
+    assert_true(guest()->recall.is_firewall_partial);
+}
+
+TEST(a_firewall_that_an_earlier_recovery_has_lost_only_closes)
+{
+    struct command recovery = fixture_recovery(&fixture);
+
+    recovery.recovered.lost =
+        (struct lost_history){.since_s = SINCE_S, .first_era = 1, .end_era = 2};
+    fixture_must(&fixture, recovery);
+    recall(lose(allow(&lost, "tcp/22,tcp/443")));
+    assert_string_equal(guest()->guest.allow, "tcp/22");
+}
+
+TEST(a_lost_seed_vouches_for_nothing_about_a_vm_of_a_later_epoch)
+{
+    const struct audit_fact fact = lose(allow(&lost, "all"));
+    struct perimeter *perimeter = &fixture.registry->perimeter;
+
+    perimeter->lost.epoch = 1;
+    perimeter->epoch = perimeter->lost_epoch = 2;
+    assert_int_equal(lost_history_fate(fixture.registry, &fact), FATE_NEW);
+    perimeter->epoch = 3;
+    assert_int_equal(lost_history_fate(fixture.registry, &fact), FATE_OUTDATED);
+    /* The next recovery is from a backup of that later epoch. */
+    perimeter->lost.epoch = 3;
+    assert_int_equal(lost_history_fate(fixture.registry, &fact), FATE_NEW);
 }
 
 TEST(a_firewall_of_unknown_order_or_after_the_review_only_closes)
