@@ -131,9 +131,14 @@ static const struct disk_leftover *find_out_of_reach(const struct registry *regi
     return NULL;
 }
 
+bool leftover_has_room(const struct registry *registry, const struct disk *disk)
+{
+    return disk->leftover_count < DISK_LEFTOVER_COUNT_MAX || find_out_of_reach(registry, disk);
+}
+
 enum refusal_code leftover_check_room(struct registry *registry, const struct disk *disk)
 {
-    if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX && !find_out_of_reach(registry, disk)) {
+    if (!leftover_has_room(registry, disk)) {
         return state_refuse(registry, REFUSAL_LIMIT,
                             "%d nodes have yet to erase what they have of its disk",
                             DISK_LEFTOVER_COUNT_MAX);

@@ -26,6 +26,7 @@ bool disk_spare_is_in_reach(const struct registry *registry, const struct vm *vm
 
 /* The steps of a move for one disk. The destination gets a stale copy, which later becomes the
  * disk, and then the source has one. */
+bool leftover_has_room(const struct registry *registry, const struct disk *disk);
 enum refusal_code leftover_check_room(struct registry *registry, const struct disk *disk);
 void leftover_begin(struct registry *registry, struct disk *disk, uint64_t destination);
 void leftover_promote(struct registry *registry, struct disk *disk, uint64_t destination);

@@ -5,6 +5,7 @@
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rescue_run.h"
@@ -43,6 +44,11 @@ static enum response seek_refuge(const struct registry *registry, const struct v
 {
     const struct placement_demand demand = placement_demand_of(vm, owner);
 
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (!leftover_has_room(registry, vm->disks[i])) {
+            return RESPONSE_PAUSE;
+        }
+    }
     *ret_destination = placement_pick(registry, &demand, owner->id);
     return *ret_destination ? RESPONSE_MIGRATE : RESPONSE_PAUSE;
 }

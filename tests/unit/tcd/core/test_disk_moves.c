@@ -1,5 +1,6 @@
 /* Local disks that move with their VMs: where they may go, and when what is left over is erased. */
 #include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/health/responses.h"
 #include "tests/unit/tcd/core/disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);
@@ -102,7 +103,7 @@ TEST(it_goes_to_no_node_that_has_yet_to_erase_what_it_has_of_it)
     assert_done(fixture_migration(&fixture, VM, SOURCE));
 }
 
-TEST(leftovers_are_bounded_and_one_on_a_revoked_node_gives_way)
+static void leftovers_fill(void)
 {
     fixture_stop(&fixture);
     fixture_start_guests(&fixture, DISK_LEFTOVER_COUNT_MAX + 2);
@@ -114,6 +115,27 @@ TEST(leftovers_are_bounded_and_one_on_a_revoked_node_gives_way)
         assert_done(OF_VM_AT(COMMAND_COPY_DESTROYED, node - 1));
     }
     assert_pending("erase@0 erase@1 erase@2 erase@3");
+}
+
+TEST(a_vm_that_has_no_room_for_another_leftover_is_paused_instead_of_evacuated)
+{
+    struct vm unhealthy;
+    const struct node *owner, *destination;
+
+    leftovers_fill();
+    owner = fixture_node(&fixture, DISK_LEFTOVER_COUNT_MAX);
+    unhealthy = *vm();
+    unhealthy.health.response = HEALTH_MIGRATE;
+    assert_int_equal(response_of(fixture.registry, &unhealthy, owner, &destination),
+                     RESPONSE_PAUSE);
+    revoke_node(1);
+    assert_int_equal(response_of(fixture.registry, &unhealthy, owner, &destination),
+                     RESPONSE_MIGRATE);
+}
+
+TEST(leftovers_are_bounded_and_one_on_a_revoked_node_gives_way)
+{
+    leftovers_fill();
     assert_verdict(fixture_migration(&fixture, VM, DISK_LEFTOVER_COUNT_MAX + 1), "limit");
     revoke_node(1);
     assert_done(fixture_migration(&fixture, VM, DISK_LEFTOVER_COUNT_MAX + 1));
