@@ -169,6 +169,18 @@ TEST(a_state_that_was_rolled_back_does_not_erase_a_later_writer)
     assert_true(is_set_aside());
 }
 
+TEST(a_copy_that_is_newer_than_the_disk_is_not_erased_as_stale)
+{
+    grounds = (struct disposal_grounds){.generation = 6, .lists_deleted_snapshots = true};
+    recorded.state.writer = 6;
+    dispose();
+    assert_false(is_set_aside());
+    recorded.state.writer = 3;
+    disk_create(5);
+    dispose();
+    assert_true(is_set_aside());
+}
+
 TEST(an_owner_erases_a_disk_unless_the_coordinator_takes_it_for_blank)
 {
     grounds.is_deleted = true;
