@@ -143,6 +143,8 @@ enum status pool_disk_restore(const struct disk_place *place, uint64_t number,
     size = pool_session_value(session, 0);
     error = error ?: disk_open(session, place, POOL_REQUEST_OPEN, 0);
     error = error ?: lock_await(session, copying);
+    /* The last attempt to lock may succeed after the owner has cancelled the restore. */
+    error = atomic_load(copying->is_cancelled) ? ECANCELED : error;
     watch.size = size;
     error = error
                 ?: pool_session_call(
