@@ -310,7 +310,9 @@ enum refusal_code vm_resumed(struct registry *registry, const struct command *co
     return REFUSAL_NONE;
 }
 
-bool registry_vm_came_from_revoked(const struct registry *registry, const struct vm *vm)
+/* The other copy of a VM was received from a node that is revoked now, and the migration was not
+ * done: it never runs (docs/internals/protocol.md, section 3). */
+static bool came_from_revoked(const struct registry *registry, const struct vm *vm)
 {
     return !vm->last_migration_done && vm->owner.node != 0 &&
            node_find(registry, vm->owner.node)->standing == NODE_REVOKED;
@@ -327,7 +329,7 @@ enum refusal_code ownership_revert(struct registry *registry, const struct comma
     if (vm->peer.node != node->id) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "the other copy is not there");
     }
-    if (registry_vm_came_from_revoked(registry, vm)) {
+    if (came_from_revoked(registry, vm)) {
         return state_refuse(registry, REFUSAL_NODE_REVOKED, "the state came from a revoked node");
     }
     if (!vm->policy.may_revert) {

@@ -147,9 +147,6 @@ const struct vm *registry_vm_by_migration(const struct registry *registry, uint6
 /* A tombstone that may be forgotten at this horizon. */
 bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *vm,
                               uint64_t horizon_s);
-/* The other copy of a VM was received from a node that is revoked now, and the migration was not
- * done: it never runs (docs/internals/protocol.md, section 3). */
-bool registry_vm_came_from_revoked(const struct registry *registry, const struct vm *vm);
 
 /* A reference set, whether complete or not; all of them, in the order in which their uploads began.
  */

@@ -59,6 +59,7 @@ enum {
     LEVEL_SPREAD = 8,         /* VMs of a group are kept on different nodes */
     LEVEL_RESCUE_BOOTS = 8,   /* owners boot rescue images */
     LEVEL_LATE_ATTACH = 8,    /* a suspension gives up the attachment that it has overtaken */
+    LEVEL_FINAL_STOPS = 8,    /* a VM that was asked to stop does not revert to another copy */
     LEVEL_LATEST = 8,         /* that this version knows */
 };
 

@@ -145,11 +145,14 @@ static void of_owner(const struct registry *registry, const struct node *owner, 
     }
 }
 
-/* The owner's copy is lost: the other one may take its place. */
+/* The owner's copy is lost: the other one may take its place. After an aborted migration, that
+ * takes the VM's memory off the owner's node, so it is allowed only where a migration would be. */
 static bool may_revert(const struct registry *registry, const struct vm *vm)
 {
+    const struct node *owner = registry_node(registry, vm->owner.node);
+
     return vm->state == VM_LOST && vm->peer_complete && vm->policy.may_revert &&
-           !registry_vm_came_from_revoked(registry, vm);
+           (vm->last_migration_done || !owner || response_may_leave(vm, owner) == REFUSAL_NONE);
 }
 
 /* A quarantined node may still give back what it was told to freeze; a VM that was to end there has

@@ -351,6 +351,9 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
     }
     vm->lost_with_node =
         (cause == STOP_LOST || has_crashed(registry, vm, cause)) && goes_with_node(registry, vm);
+    if (vm->stop_requested && registry_level(registry) >= LEVEL_FINAL_STOPS) {
+        vm->peer_complete = false;
+    }
     vm->stop_requested = false;
     if (is_stopped) {
         vm_decide_stopped(registry, vm);

@@ -463,6 +463,46 @@ TEST(what_came_from_a_revoked_node_never_runs)
     fixture_stop(&fixture);
 }
 
+TEST(a_vm_does_not_revert_off_a_quarantined_node_on_which_it_was_to_pause)
+{
+    struct fixture fixture;
+    struct command command;
+
+    fixture_start(&fixture, 2);
+    fixture_register(&fixture, 0);
+    fixture_register(&fixture, 1);
+    command = fixture_launch(&fixture, 1, 0);
+    command.launch_authorized.policy.on_quarantine = ON_QUARANTINE_PAUSE;
+    assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
+    fixture_grant(&fixture, 1);
+    assert_verdict(do_vm(&fixture, COMMAND_LAUNCHED), REFUSAL_NONE);
+    fixture_migrate(&fixture, 1, 1);
+    command = fixture_node_command(&fixture, COMMAND_NODE_QUARANTINED, 0);
+    strcpy(command.node_quarantined.reason, "pcr-not-allowed");
+    assert_verdict(fixture_do(&fixture, &command), REFUSAL_NONE);
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_ABORTED, 0), REFUSAL_NONE);
+    fixture_expire(&fixture, 0);
+    assert_verdict(do_vm(&fixture, COMMAND_VM_FENCED), REFUSAL_NONE);
+    assert_true(vm(&fixture)->peer_complete);
+    assert_false(is_pending(&fixture, PENDING_REVERT));
+    fixture_stop(&fixture);
+}
+
+TEST(a_vm_that_was_asked_to_stop_does_not_revert)
+{
+    struct fixture fixture;
+
+    start(&fixture);
+    fixture_raise_level(fixture.registry);
+    fixture_migrate(&fixture, 1, 1);
+    assert_verdict(do_migration(&fixture, COMMAND_MIGRATION_DONE, 0), REFUSAL_NONE);
+    assert_verdict(do_vm(&fixture, COMMAND_VM_STOP_REQUESTED), REFUSAL_NONE);
+    assert_verdict(lose(&fixture), REFUSAL_NONE);
+    assert_false(is_pending(&fixture, PENDING_REVERT));
+    assert_true(is_pending(&fixture, PENDING_DESTROY));
+    fixture_stop(&fixture);
+}
+
 /* Only then, and as long as that copy is there. */
 TEST(going_back_is_pending_when_the_winner_was_lost)
 {
