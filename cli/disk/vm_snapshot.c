@@ -232,9 +232,9 @@ const struct cli_command vm_snapshot_commands[] = {
      "  tccpctl vm snapshot restore web before-upgrade",
      vm_snapshots_options, vm_snapshot_restore},
     {"vm", "snapshot cancel-restore", "NAME|ID", 1, 1, "cancel a restore before the VM starts",
-     "The disk returns to its state before the restore. This is possible only until a start "
-     "begins to copy the snapshot's files, which replace those of the disk. Only the VM's "
-     "owners can cancel a restore.",
+     "The disk returns to its state before the restore. A start that failed may have overwritten "
+     "the disk's files, so after one the snapshot cannot be deleted until the VM has run. Only "
+     "the VM's owners can cancel a restore.",
      vm_snapshot_options, vm_snapshot_cancel_restore},
     {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or cancel taking it",
      "The command asks for confirmation, unless you pass --yes. Only the VM's owners can "

@@ -241,6 +241,9 @@ struct vm_snapshots {
     struct disk_state before_restore; /* what was remembered until then */
     /* A restore was dropped, so the state of a lower writer may not fit the files. */
     uint64_t unconfirmed_below;
+    /* A start may have begun to overwrite the files, so this snapshot may be the only whole copy.
+     * It is 0 again once the disk has been opened. */
+    uint64_t begun_restore;
     /* Snapshots of earlier eras that an owner has deleted, until their files are removed. */
     unsigned deleted_count;
     struct deleted_snapshot {

@@ -1,5 +1,6 @@
 #include "tcd/core/registry.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/format.h"
 #include "lib/perimeter/era.h"
 #include "tcd/core/audit.h"
@@ -86,6 +87,16 @@ uint64_t state_number_after(const struct registry *registry, uint64_t number)
     const uint64_t floor = era_floor(registry->perimeter.era);
 
     return (number > floor ? number : floor) + 1;
+}
+
+/* The time of a suspicion only rises, and cannot itself be rolled back. */
+uint64_t state_request_number_after(const struct registry *registry, uint64_t number)
+{
+    enum { NUMBERS_PER_S = 128 };
+    const struct perimeter *perimeter = &registry->perimeter;
+    const uint64_t time_s = min_u64(perimeter->rollback_suspected_s, ERA_SPAN / 2 / NUMBERS_PER_S);
+
+    return max_u64(number, era_floor(perimeter->era) + time_s * NUMBERS_PER_S) + 1;
 }
 
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,

@@ -99,6 +99,9 @@ enum refusal_code state_refuse_node(struct registry *registry, enum refusal_code
 
 /* Higher than any that a node has heard, also of members that were lost. */
 uint64_t state_number_after(const struct registry *registry, uint64_t number);
+/* The same for a request that a node takes for done if it has seen its number. These numbers also
+ * jump after a suspected rollback, which may have forgotten some. */
+uint64_t state_request_number_after(const struct registry *registry, uint64_t number);
 
 /* malloc and calloc that abort: see registry.h. */
 void *state_alloc(size_t count, size_t size);

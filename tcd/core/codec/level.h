@@ -60,6 +60,7 @@ enum {
     LEVEL_RESCUE_BOOTS = 8,   /* owners boot rescue images */
     LEVEL_LATE_ATTACH = 8,    /* a suspension gives up the attachment that it has overtaken */
     LEVEL_FINAL_STOPS = 8,    /* a VM that was asked to stop does not revert to another copy */
+    LEVEL_BEGUN_RESTORES = 8, /* the snapshot of an interrupted restore cannot be deleted */
     LEVEL_LATEST = 8,         /* that this version knows */
 };
 

@@ -1075,6 +1075,7 @@ static LAYOUT(disk_snapshots, struct vm_snapshots,
     VALUE(tidy_below, tidy_below),
     VALUE(restore, restore),
     VALUE(unconfirmed_below, unconfirmed_below),
+    VALUE(begun_restore, begun_restore),
     PART_LIST(deleted, deleted, deleted_count, deleted_snapshot, 0, DISK_SNAPSHOT_COUNT_MAX),
     OPTIONAL_PART(before_restore, before_restore, disk_state, disk_state_is_empty));
 

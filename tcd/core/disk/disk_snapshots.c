@@ -111,7 +111,7 @@ static void attempt_begin(const struct registry *registry, struct disk *disk,
 {
     const bool is_first = wanted->number == 0;
 
-    disk->snapshots.last_number = state_number_after(registry, disk->snapshots.last_number);
+    disk->snapshots.last_number = state_request_number_after(registry, disk->snapshots.last_number);
     wanted->number = disk->snapshots.last_number;
     wanted->taker = taker;
     wanted->state = disk->state;
@@ -269,6 +269,18 @@ enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const str
                         find_wanted(disk)->name.text);
 }
 
+uint64_t snapshot_needed(const struct disk *disk)
+{
+    return disk->snapshots.restore ?: disk->snapshots.begun_restore;
+}
+
+static enum refusal_code refuse_half_restored(struct registry *registry)
+{
+    return state_refuse(registry, REFUSAL_WRONG_STATE,
+                        "the cancelled restore may have overwritten its disk: first start the VM, "
+                        "or restore a snapshot");
+}
+
 static enum refusal_code check_request(struct registry *registry, const struct disk *disk,
                                        const struct vm_snapshot *namesake)
 {
@@ -289,6 +301,9 @@ static enum refusal_code check_request(struct registry *registry, const struct d
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become the snapshot %s at its next start",
                             snapshot_to_restore(disk)->name.text);
+    }
+    if (disk->snapshots.begun_restore != 0) {
+        return refuse_half_restored(registry);
     }
     /* The disk may yet be the files of another node, which would lack the snapshot. */
     if (disk_is_local(disk) && (disk->spare != 0 || disk->vm->peer_complete)) {
@@ -582,6 +597,9 @@ enum refusal_code snapshot_delete(struct registry *registry, const struct comman
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become this snapshot at its next start");
     }
+    if (snapshot->number == snapshot_needed(disk)) {
+        return refuse_half_restored(registry);
+    }
     deleted = *snapshot;
     snapshot_remove(registry, disk, snapshot);
     snapshot_note(registry, disk, &deleted);
@@ -660,9 +678,16 @@ enum refusal_code snapshot_restore(struct registry *registry, const struct comma
     return REFUSAL_NONE;
 }
 
+void restore_begin(const struct registry *registry, struct disk *disk)
+{
+    if (disk->snapshots.restore != 0 && registry_level(registry) >= LEVEL_BEGUN_RESTORES) {
+        disk->snapshots.begun_restore = disk->snapshots.restore;
+    }
+}
+
 void restore_end(struct disk *disk)
 {
-    disk->snapshots.restore = 0;
+    disk->snapshots.restore = disk->snapshots.begun_restore = 0;
     disk->snapshots.before_restore = (struct disk_state){0};
 }
 
@@ -670,7 +695,10 @@ void restore_end(struct disk *disk)
  */
 static void restore_drop(const struct registry *registry, struct disk *disk, uint64_t writer)
 {
+    const uint64_t needed = disk->snapshots.begun_restore != 0 ? disk->snapshots.restore : 0;
+
     restore_end(disk);
+    disk->snapshots.begun_restore = needed;
     if (registry_level(registry) >= LEVEL_VM_BACKUPS) {
         disk->snapshots.unconfirmed_below = writer + 1;
     }

@@ -76,6 +76,10 @@ void snapshots_grant(struct vm *vm);
 void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail);
 /* The folder may hold files that nobody needs, whatever was tidied before. */
 void snapshots_litter(struct disk *disk);
+/* The number of the snapshot that must not be deleted because of a restore, or 0. */
+uint64_t snapshot_needed(const struct disk *disk);
+/* The VM is started, so its node may begin a pending restore. */
+void restore_begin(const struct registry *registry, struct disk *disk);
 /* The disk was opened, and is what it is. */
 void restore_end(struct disk *disk);
 /* A recovery. */

@@ -117,6 +117,7 @@ void disk_restart(const struct registry *registry, struct vm *vm)
 {
     for (unsigned i = 0; i < vm->disk_count; i++) {
         vm->disks[i]->is_opening = true;
+        restore_begin(registry, vm->disks[i]);
         live_detach_abandon(vm->disks[i]);
         disk_decide(registry, vm->disks[i]);
     }
@@ -420,7 +421,7 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     }
     former_sequence = disk->state.sequence;
     disk->state = TAKE(disk->found);
-    disk->snapshots.unconfirmed_below = 0;
+    disk->snapshots.unconfirmed_below = disk->snapshots.begun_restore = 0;
     vm_backups_end_chain(vm);
     snapshot_begin_anew(registry, disk);
     vm->peer_complete = false;

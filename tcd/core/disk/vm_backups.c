@@ -60,7 +60,7 @@ static void snapshots_drop(struct registry *registry, struct disk *disk)
             strcmp(snapshot->name.text,
                    snapshot_name(strtoull(snapshot->name.text + strlen(SNAPSHOT_PREFIX), NULL, 10))
                        .text) == 0 &&
-            snapshot->number != disk->snapshots.restore) {
+            snapshot->number != snapshot_needed(disk)) {
             snapshot_remove(registry, disk, snapshot);
         }
     }

@@ -125,7 +125,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
     }
     ownership_note_action(registry, vm, ACTION_REBOOT);
     vm->guest.reboot_requested = true;
-    vm->guest.reboot_number = state_number_after(registry, vm->guest.reboot_number);
+    vm->guest.reboot_number = state_request_number_after(registry, vm->guest.reboot_number);
     vm->guest.reboot_grace_ms = command->vm.grace_ms;
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
@@ -153,7 +153,7 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
         return refuse_first_version(registry, "has no network card");
     }
     guest_set_allow(&vm->guest, &command->vm.allow);
-    vm->guest.allow_number = state_number_after(registry, vm->guest.allow_number);
+    vm->guest.allow_number = state_request_number_after(registry, vm->guest.allow_number);
     vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);
     if (registry->level >= LEVEL_LOST_HISTORY) {

@@ -424,6 +424,38 @@ TEST(a_restore_that_no_start_has_completed_can_be_cancelled)
     assert_int_equal(disk_order_of(&vm()->disk).restore, 0);
 }
 
+TEST(the_snapshot_of_a_restore_that_was_cancelled_halfway_stays_until_the_disk_opens)
+{
+    stop_after_snapshot(ALONE);
+    assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
+    assert_string_equal(start_on(ALONE), "none");
+    assert_done(end_of(STOP_FAILED, (struct disk_state){0}));
+    assert_done(ABOUT(RESTORE_CANCELLED, ""));
+    fixture_restore(&fixture);
+    assert_verdict(ABOUT(SNAPSHOT_DELETED, "a"), "wrong-state");
+    assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "b"), "wrong-state");
+    assert_says(fixture.outcome.detail, "may have overwritten its disk");
+    assert_string_equal(start_on(ALONE), "none");
+    assert_done(opened(closed_at(2 * WRITTEN)));
+    assert_done(ABOUT(SNAPSHOT_DELETED, "a"));
+}
+
+TEST(the_snapshot_of_a_restore_that_never_began_can_be_deleted)
+{
+    stop_after_snapshot(ALONE);
+    assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
+    assert_done(ABOUT(RESTORE_CANCELLED, ""));
+    assert_done(ABOUT(SNAPSHOT_DELETED, "a"));
+}
+
+TEST(a_snapshot_does_not_get_the_number_of_one_that_a_rollback_has_forgotten)
+{
+    stop_after_snapshot(ALONE);
+    assert_done(fixture_command(&fixture, COMMAND_ROLLBACK_SUSPECTED));
+    assert_done(ABOUT(SNAPSHOT_REQUESTED, "b"));
+    assert_true(named("b")->number > named("a")->number + 100);
+}
+
 /* --- after a recovery --- */
 
 TEST(a_recovery_fails_the_wanted_one_and_gives_no_number_again)

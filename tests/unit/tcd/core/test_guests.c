@@ -363,3 +363,19 @@ TEST(last_words_stay_from_the_end_to_the_next_start_or_the_deletion)
     fixture_must(&fixture, OF_GUEST(COMMAND_VM_DELETED));
     assert_int_equal(guest()->last_words.size, 0);
 }
+
+TEST(no_number_that_a_rollback_has_forgotten_is_used_again)
+{
+    enum { FORGOTTEN_COUNT = 100 };
+
+    for (unsigned rollback = 0; rollback < 2; rollback++) {
+        const struct vm_guest before = *guest();
+
+        assert_verdict(fixture_command(&fixture, COMMAND_ROLLBACK_SUSPECTED), "none");
+        assert_verdict(allow(GUEST, "tcp/22"), "none");
+        assert_verdict(OF_GUEST(COMMAND_VM_REBOOT_REQUESTED), "none");
+        assert_true(guest()->allow_number > before.allow_number + FORGOTTEN_COUNT);
+        assert_true(guest()->reboot_number > before.reboot_number + FORGOTTEN_COUNT);
+        assert_int_equal(era_of(guest()->allow_number), 0);
+    }
+}
