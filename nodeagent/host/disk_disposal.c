@@ -26,9 +26,7 @@ static bool is_obsolete(const struct stored_survey *files, const struct disk_sta
     if (grounds->is_deleted && recorded->writer != 0) {
         return true;
     }
-    /* A stale copy is never newer than the disk, unless a rollback has forgotten its move. */
-    if (grounds->lists_deleted_snapshots && !grounds->is_deleted &&
-        files->writer > recorded->writer) {
+    if (grounds->keeps_newer && files->writer > recorded->writer) {
         return false;
     }
     return files->move_era == grounds->era && files->writer <= grounds->generation;

@@ -18,6 +18,7 @@ struct disposal_grounds {
     uint64_t generation; /* of the command */
     bool is_deleted;     /* An owner has deleted the disk. Otherwise this may be a stale copy. */
     bool keeps_files;    /* The deleted disk is kept for some days. */
+    bool keeps_newer;    /* A rollback may have forgotten that the disk has moved here. */
     /* The snapshots of earlier eras that owners have deleted. Older coordinators do not say. */
     bool lists_deleted_snapshots;
     unsigned deleted_count;

@@ -277,8 +277,8 @@ uint64_t snapshot_needed(const struct disk *disk)
 static enum refusal_code refuse_half_restored(struct registry *registry)
 {
     return state_refuse(registry, REFUSAL_WRONG_STATE,
-                        "the cancelled restore may have overwritten its disk: first start the VM, "
-                        "or restore a snapshot");
+                        "an interrupted restore may have overwritten its disk: start the VM first, "
+                        "and restore a snapshot if that fails");
 }
 
 static enum refusal_code check_request(struct registry *registry, const struct disk *disk,

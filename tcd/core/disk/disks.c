@@ -296,6 +296,7 @@ void disk_locate(struct registry *registry, struct vm *vm)
         }
         disk->is_opening = false;
         disk->state.closed = false;
+        disk->snapshots.begun_restore = 0;
     }
 }
 

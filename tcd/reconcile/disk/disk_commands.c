@@ -107,6 +107,10 @@ static enum status send_command(struct reconcile_context *context, const struct 
     if (command->disk) {
         message.deleted = command->disk->is_to_erase && !leftover_on(command->disk, node->id);
         message.keep_files = message.deleted && command->disk->keeps_files;
+        /* While a restore is pending, all files are newer than the recorded state. */
+        message.keep_newer =
+            !message.deleted && command->disk->snapshots.restore == 0 &&
+            registry_perimeter(context_registry(context))->rollback_suspected_s != 0;
         order = disk_order_of(command->disk);
         message.disk = disk_order_to_message(&order, &room);
     }

@@ -169,9 +169,9 @@ TEST(a_state_that_was_rolled_back_does_not_erase_a_later_writer)
     assert_true(is_set_aside());
 }
 
-TEST(a_copy_that_is_newer_than_the_disk_is_not_erased_as_stale)
+TEST(after_a_rollback_a_copy_that_is_newer_than_the_disk_is_not_erased_as_stale)
 {
-    grounds = (struct disposal_grounds){.generation = 6, .lists_deleted_snapshots = true};
+    grounds = (struct disposal_grounds){.generation = 6, .keeps_newer = true};
     recorded.state.writer = 6;
     dispose();
     assert_false(is_set_aside());

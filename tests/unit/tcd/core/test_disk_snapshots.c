@@ -500,6 +500,17 @@ TEST(after_a_recovery_it_is_cut_by_no_writer_below_the_one_that_was_noted)
     assert_done(taken(ALONE, closed_at(3)));
 }
 
+TEST(a_vm_that_a_recovery_finds_running_has_finished_its_restore)
+{
+    stop_after_snapshot(ALONE);
+    assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
+    assert_string_equal(start_on(ALONE), "none");
+    assert_done(fixture_recovery(&fixture));
+    fixture_register(&fixture, ALONE);
+    assert_done(located(ALONE));
+    assert_done(ABOUT(SNAPSHOT_DELETED, "a"));
+}
+
 TEST(no_copy_that_turns_up_after_a_recovery_goes_on_after_a_restore)
 {
     stop_after_snapshot(ALONE);

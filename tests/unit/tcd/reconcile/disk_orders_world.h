@@ -64,10 +64,10 @@ static inline void tell_command(struct view payload, const char *node, char *tex
     } else {
         assert_true(disk_order_of_message(command->disk, &order));
         assert_string_equal(order.storage, fixture_vm(&world.core, VM)->disk.storage);
-        (void)snprintf(text, size, "%s@%s %u/%u %uG;",
+        (void)snprintf(text, size, "%s@%s %u/%u %uG%s;",
                        command->action == TCCP__VM_ACTION__VM_ACTION_ERASE ? "erase" : "disk", node,
                        (unsigned)order.state.writer, (unsigned)order.state.sequence,
-                       (unsigned)(order.size >> 30));
+                       (unsigned)(order.size >> 30), command->keep_newer ? " unless newer" : "");
     }
     for (unsigned i = 0; i < seconds.count; i++) {
         const struct second_disk_order *second = &seconds.at[i];
