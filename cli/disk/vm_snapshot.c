@@ -185,14 +185,16 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const struct snapshot_request request = {.word = argument_at(cli, 0),
+                                             .disk = option_value(cli, "disk"),
+                                             .all_disks = option_is_set(cli, "all-disks")};
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(
-        client_restore_cancel(session, argument_at(cli, 0), option_value(cli, "disk"), &response));
-    note(cli,
-         "`tccpctl vm start %s` continues from the disk as it was, unless a start has already "
-         "replaced its files",
-         vm_argument(cli).text);
+    CLI_TRY(client_restore_cancel(session, &request, &response));
+    note(cli, "%s stays as it was, unless a start has already replaced its files",
+         request.all_disks ? "each disk"
+         : request.disk    ? "that disk"
+                           : "the boot disk");
     return done_show(cli, response->done);
 }
 
@@ -235,7 +237,7 @@ const struct cli_command vm_snapshot_commands[] = {
      "The disk returns to its state before the restore. A start that failed may have overwritten "
      "the disk's files, so after one the snapshot cannot be deleted until the VM has run. Only "
      "the VM's owners can cancel a restore.",
-     vm_snapshot_options, vm_snapshot_cancel_restore},
+     vm_snapshots_options, vm_snapshot_cancel_restore},
     {"vm", "snapshot delete", "NAME|ID SNAPSHOT", 2, 2, "delete a snapshot, or cancel taking it",
      "The command asks for confirmation, unless you pass --yes. Only the VM's owners can "
      "delete a snapshot.",

@@ -380,7 +380,9 @@ static enum exit_code answer(const struct draft *draft, struct view text)
              out, option_value(cli, "node-policy"),
              option_value_at(cli, "node-policy", 1) ? ", with each node policy as --with" : "");
     } else {
-        note(cli, "Review the draft and edit it as needed; then run `tccpctl ete sign %s`.", out);
+        note(cli,
+             "Review the draft and edit it as needed; then run `tccpctl ete sign %s --key KEY`.",
+             out);
     }
     manifest_describe(object, manifest);
     value_set_string(object, "file", out);

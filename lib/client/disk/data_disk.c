@@ -205,7 +205,14 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     attachment->size = disk->size;
     attach.disk = disk->id;
     attach.knows_origins = true;
-    return job_finish(&job, &goal, &attach.key_box);
+    CLIENT_TRY(job_finish(&job, &goal, &attach.key_box));
+    if (*disk->restore) {
+        client_alert(client, "restore-pending",
+                     "the disk goes back to the snapshot %s at the VM's next start, unless you run "
+                     "`tccpctl vm snapshot cancel-restore %s --disk %s`",
+                     disk->restore, scoped_name_of(client, target->word).text, disk->name);
+    }
+    return EXIT_DONE;
 }
 
 /* --- detach and remove --- */

@@ -59,15 +59,18 @@ enum exit_code snapshots_create(struct client_session *session, const char *what
                   &response);
 }
 
-static enum exit_code disks_choose(struct client_session *session, const char *what,
-                                   const struct snapshot_request *request,
-                                   Tccp__AdminResponse **ret_listing, struct snapshot_set *ret_set)
+enum exit_code snapshot_disks_choose(struct client_session *session, const char *what,
+                                     const struct snapshot_request *request,
+                                     Tccp__AdminResponse **ret_listing,
+                                     struct snapshot_set *ret_set)
 {
     const struct client_context *client = session_context(session);
     const Tccp__VmStatus *vm;
 
     ret_set->count = 0;
-    CLIENT_TRY(client_check_typed(client, "SNAPSHOT", TYPED_NAME, request->name));
+    if (request->name) {
+        CLIENT_TRY(client_check_typed(client, "SNAPSHOT", TYPED_NAME, request->name));
+    }
     CLIENT_TRY(vm_look_up(session, request->word, false, ret_listing, &vm));
     if (request->all_disks && request->disk) {
         return client_fail_usage(client, "--disk and --all-disks exclude each other");
@@ -88,7 +91,7 @@ enum exit_code snapshot_look_up(struct client_session *session, const char *what
     const char *name = request->name;
     struct snapshot_set chosen;
 
-    CLIENT_TRY(disks_choose(session, what, request, ret_listing, &chosen));
+    CLIENT_TRY(snapshot_disks_choose(session, what, request, ret_listing, &chosen));
     ASSERT(chosen.count > 0);
     ret_set->count = 0;
     for (size_t i = 0; i < chosen.count; i++) {
@@ -180,7 +183,7 @@ enum exit_code client_snapshot_create(struct client_session *session,
     struct snapshot_set set;
     const Tccp__VmStatus *vm;
 
-    CLIENT_TRY(disks_choose(session, what, request, &result->listing, &set));
+    CLIENT_TRY(snapshot_disks_choose(session, what, request, &result->listing, &set));
     ASSERT(set.count > 0);
     vm = result->vm = set.disks[0].vm;
     CLIENT_TRY(vm_subject_of(client, what, vm, &result->subject));
@@ -212,13 +215,36 @@ enum exit_code client_snapshot_create(struct client_session *session,
     return EXIT_DONE;
 }
 
+/* The coordinator would refuse this disk only after the others had lost their snapshots. */
+static enum exit_code check_no_restore(const struct client_context *client, const char *what,
+                                       const struct listed_disk *disk, const char *name)
+{
+    struct refusal refusal;
+
+    if (strcmp(disk->status->restore, name) != 0) {
+        return EXIT_DONE;
+    }
+    refusal = refusal_make(REFUSAL_WRONG_STATE, "%s goes back to it at the next start",
+                           listed_disk_title(disk).text);
+    return client_refuse_with(
+        client, what, &refusal,
+        "start the VM, or run `tccpctl vm snapshot cancel-restore` with --all-disks");
+}
+
 enum exit_code client_snapshot_delete(struct client_session *session,
                                       const struct snapshot_set *set,
                                       Tccp__AdminResponse **ret_response)
 {
+    static const char what[] = "delete the snapshot";
+    const struct client_context *client = session_context(session);
+
     *ret_response = NULL;
+    for (size_t i = 0; set->count > 1 && i < set->count; i++) {
+        CLIENT_TRY(check_no_restore(client, what, &set->disks[i], set->snapshots[i]->name));
+    }
     for (size_t i = 0; i < set->count; i++) {
         Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
+        enum exit_code exit_code;
 
         message.vm = set->disks[i].vm->vm;
         message.disk = set->disks[i].status->id;
@@ -226,8 +252,13 @@ enum exit_code client_snapshot_delete(struct client_session *session,
         message.number =
             snapshot_is_in(set->snapshots[i], WIRE_SNAPSHOT_TAKING) ? 0 : set->snapshots[i]->number;
         tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
-        CLIENT_TRY(session_ask(session, SESSION_CHANGE, "delete the snapshot",
-                               ADMIN_REQUEST(vm_snapshot_delete, &message), ret_response));
+        exit_code = session_ask(session, SESSION_CHANGE, what,
+                                ADMIN_REQUEST(vm_snapshot_delete, &message), ret_response);
+        if (exit_code != EXIT_DONE && i > 0) {
+            client_note(client, "the snapshot was deleted on %zu of the disks, but not on %s", i,
+                        listed_disk_title(&set->disks[i]).text);
+        }
+        CLIENT_TRY(exit_code);
     }
     return EXIT_DONE;
 }

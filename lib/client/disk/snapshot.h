@@ -45,6 +45,12 @@ struct snapshot_request {
     bool all_disks;
 };
 
+/* Fills in only the disks of the set. The request's name may be NULL. */
+enum exit_code snapshot_disks_choose(struct client_session *session, const char *what,
+                                     const struct snapshot_request *request,
+                                     Tccp__AdminResponse **ret_listing,
+                                     struct snapshot_set *ret_set);
+
 /* Waits until all are ready. *ret_snapshot is that of the first disk, and borrows the request's
  * name. The result has no response. */
 enum exit_code client_snapshot_create(struct client_session *session,

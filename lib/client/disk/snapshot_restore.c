@@ -168,19 +168,43 @@ enum exit_code client_restore_run(struct client_session *session, struct snapsho
     return exit_code == EXIT_DONE && restore->starts ? start_again(restore, session) : exit_code;
 }
 
-enum exit_code client_restore_cancel(struct client_session *session, const char *word,
-                                     const char *disk_name, Tccp__AdminResponse **ret_response)
+enum exit_code client_restore_cancel(struct client_session *session,
+                                     const struct snapshot_request *request,
+                                     Tccp__AdminResponse **ret_response)
 {
     static const char action[] = "cancel the restore";
+    const struct client_context *client = session_context(session);
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
-    struct listed_disk disk;
+    struct snapshot_set set;
     const Tccp__VmStatus *vm;
 
-    CLIENT_TRY(vm_look_up(session, word, false, &vms, &vm));
-    CLIENT_TRY(vm_disk_choose(session_context(session), action, vm, disk_name, &disk));
-    cancel.vm = vm->vm;
-    cancel.disk = disk.status->id;
-    return session_ask(session, SESSION_CHANGE, action, ADMIN_REQUEST(vm_restore_cancel, &cancel),
-                       ret_response);
+    *ret_response = NULL;
+    CLIENT_TRY(snapshot_disks_choose(session, action, request, &vms, &set));
+    ASSERT(set.count > 0);
+    vm = set.disks[0].vm;
+    for (size_t i = 0; i < set.count; i++) {
+        Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
+
+        /* If no disk has a restore, the coordinator says so of the last one. */
+        if (!*set.disks[i].status->restore && (*ret_response || i + 1 < set.count)) {
+            continue;
+        }
+        cancel.vm = vm->vm;
+        cancel.disk = set.disks[i].status->id;
+        tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
+        CLIENT_TRY(session_ask(session, SESSION_CHANGE, action,
+                               ADMIN_REQUEST(vm_restore_cancel, &cancel), ret_response));
+    }
+    for (size_t i = 0; !request->all_disks && i < listed_disk_count(vm); i++) {
+        const struct listed_disk other = listed_disk_at(vm, i);
+
+        if (*other.status->restore && strcmp(other.name, set.disks[0].name) != 0) {
+            client_alert(client, "restore-pending",
+                         "%s still goes back to the snapshot %s at the next start: `tccpctl vm "
+                         "snapshot cancel-restore %s --all-disks` cancels that too",
+                         listed_disk_title(&other).text, other.status->restore,
+                         scoped_name_of(client, request->word).text);
+        }
+    }
+    return EXIT_DONE;
 }

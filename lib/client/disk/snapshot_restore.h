@@ -33,8 +33,10 @@ enum exit_code client_restore_prepare(struct client_session *session,
 /* It may use another session. After a delay, such as a question, the plan is checked again. */
 enum exit_code client_restore_run(struct client_session *session, struct snapshot_restore *restore,
                                   bool was_delayed);
-/* A NULL name means the boot disk. The response holds Done. */
-enum exit_code client_restore_cancel(struct client_session *session, const char *word,
-                                     const char *disk_name, Tccp__AdminResponse **ret_response);
+/* The request names no snapshot. Warns of the VM's other pending restores. The response holds the
+ * Done of the last disk. */
+enum exit_code client_restore_cancel(struct client_session *session,
+                                     const struct snapshot_request *request,
+                                     Tccp__AdminResponse **ret_response);
 
 #endif

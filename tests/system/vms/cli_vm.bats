@@ -525,6 +525,20 @@ at_terminal() {
     expect 0
     t carol vm disk list real -o json
     [ "$(json '[.[].restore] | join(" ")')" = "both both" ]
+    t carol vm snapshot cancel-restore real --quiet
+    expect 0
+    [[ $errors == *"the disk data of real still goes back to the snapshot both"* ]]
+    t carol vm snapshot delete real both --all-disks --yes
+    expect 1
+    ctl carol vm disk detach real data
+    t carol vm disk attach real data
+    [[ $errors == *"cancel-restore real --disk data"* ]]
+    ctl carol vm snapshot cancel-restore real --all-disks
+    t carol vm disk list real -o json
+    [ "$(json '[.[] | .restore // .snapshot_count] | join(" ")')" = "2 1" ]
+    t carol vm snapshot cancel-restore real --all-disks
+    expect 1
+    ctl carol vm snapshot restore real both --all-disks --yes
     ctl carol vm start real --wait
     t carol vm snapshot delete real both --all-disks --yes
     expect 0
