@@ -104,6 +104,9 @@ static enum apply_obstacle obstacle_find(const struct apply_difference *differen
         if (disk->place == APPLY_DISK_IN_USE) {
             return APPLY_DISK_IS_IN_USE;
         }
+        if (disk->place == APPLY_DISK_AMBIGUOUS) {
+            return APPLY_DISK_IS_AMBIGUOUS;
+        }
         if (disk->wanted_size < disk->size) {
             return APPLY_DISK_WOULD_SHRINK;
         }

@@ -26,7 +26,8 @@ enum apply_disk_place {
     APPLY_DISK_ATTACHED,
     APPLY_DISK_ABSENT,
     APPLY_DISK_FREE,
-    APPLY_DISK_IN_USE
+    APPLY_DISK_IN_USE,
+    APPLY_DISK_AMBIGUOUS,
 };
 
 struct apply_disk {
@@ -75,6 +76,7 @@ enum apply_obstacle {
     APPLY_NEEDS_RESTART,
     APPLY_DISK_WOULD_SHRINK,
     APPLY_DISK_IS_IN_USE,
+    APPLY_DISK_IS_AMBIGUOUS,
 };
 
 enum { APPLY_ACTION_COUNT_MAX = 8 + 2 * APPLY_DISK_COUNT_MAX };

@@ -6,6 +6,7 @@
 #include "lib/client/base/files.h"
 #include "lib/client/disk/data_disk.h"
 #include "lib/client/disk/disk_change.h"
+#include "lib/client/disk/disk_find.h"
 #include "lib/client/launch/launch.h"
 #include "lib/client/launch/policy_update.h"
 #include "lib/client/vm/owned_labels.h"
@@ -88,6 +89,20 @@ static enum exit_code policy_step(const struct cli *cli, struct client_session *
                     : policy_update_send(session, &survey->vm, &update, &change);
 }
 
+/* A copy of a VM has disks of the same names, so this one may not be the disk that the user means.
+ */
+static enum exit_code disk_origin_note(const struct cli *cli, struct client_session *session,
+                                       const struct apply_survey *survey, const char *name)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__LastingDisk *disk;
+
+    CLI_TRY(disk_look_up(session, name, survey->vm.status, &response, &disk));
+    note(cli, "%s gets the existing disk %s%s%s", survey->file->name, name,
+         *disk->detail ? ": " : "", disk->detail);
+    return EXIT_DONE;
+}
+
 enum exit_code apply_step_check(const struct cli *cli, struct client_session *session,
                                 const struct apply_survey *survey, struct apply_action action)
 {
@@ -98,6 +113,9 @@ enum exit_code apply_step_check(const struct cli *cli, struct client_session *se
         return session_require_level(session, "apply the files", OWNER_LIST_LEVEL,
                                      "the key `owner` needs",
                                      "ask the operator to upgrade the coordinator");
+    }
+    if (action.verb == APPLY_ATTACH_DISK) {
+        return disk_origin_note(cli, session, survey, survey->difference.disks[action.disk].name);
     }
     if (action.verb == APPLY_LABEL) {
         return owned_labels_require_level(session);

@@ -205,7 +205,9 @@ static enum exit_code data_disk_find(struct client_session *session,
 
         if (strcmp(listed->name, disk->name) == 0 && !listed->removed &&
             name_scope_prefers(&scope, disk_listed_owner(listed))) {
-            disk->place = listed->vm.len > 0 ? APPLY_DISK_IN_USE : APPLY_DISK_FREE;
+            disk->place = disk->place != APPLY_DISK_ABSENT ? APPLY_DISK_AMBIGUOUS
+                          : listed->vm.len > 0             ? APPLY_DISK_IN_USE
+                                                           : APPLY_DISK_FREE;
             disk->size = listed->size;
         }
     }

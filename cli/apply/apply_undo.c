@@ -88,7 +88,9 @@ static enum exit_code vm_restore(const struct cli *cli, const struct apply_undo 
     }
     CLI_TRY(changes_revert(session, &target, &vm, undo));
     client_alert(&cli->client, "change-undone",
-                 "%s has its earlier size, policy, networks and disks again", undo->settings.name);
+                 "%s has its earlier memory, CPUs, policy, networks and disks again, but a disk "
+                 "that has grown stays larger",
+                 undo->settings.name);
     return was_stopped ? EXIT_DONE
                        : client_vm_start(session, &target, &(struct start_options){0}, &started);
 }

@@ -146,6 +146,14 @@ static enum exit_code plan_make(const struct cli *cli, const struct apply_survey
     case APPLY_DISK_IS_IN_USE:
         return report(cli, EXIT_FAILED, "use another name; `tccpctl vm disk list` lists your disks",
                       "the disk %s is attached to another VM", ret_plan->subject);
+    case APPLY_DISK_IS_AMBIGUOUS:
+        return report(cli, EXIT_FAILED,
+                      survey->vm.status
+                          ? "attach the right one with `tccpctl vm disk attach` and its id, which "
+                            "`tccpctl vm disk list -o wide` shows"
+                          : "apply the file without that disk, and attach the right one by its id, "
+                            "which `tccpctl vm disk list -o wide` shows",
+                      "several disks are named %s", ret_plan->subject);
     case APPLY_POSSIBLE:
         break;
     }

@@ -461,9 +461,9 @@ static enum exit_code name_check(const struct cli *cli, const char *name, const 
     CLI_TRY(typed_check(cli, "--name", TYPED_NAME, name));
     return file_exists(phrase_of("%s/description", out).text)
                ? report(cli, EXIT_FAILED,
-                        "launch that backup with `tccpctl vm import`, or name another directory "
-                        "with --out",
-                        "%s already holds a backup", out)
+                        "name another directory with --out; `tccpctl vm import` launches what is "
+                        "there, and `tccpctl image verify` shows its VM and time",
+                        "%s already holds a backup, which may be older or of another VM", out)
                : EXIT_DONE;
 }
 

@@ -70,7 +70,9 @@ static void schedule_describe(const struct admin *admin, const struct vm *vm,
 
         reply->uploaded_size = progress.uploaded_size;
         reply->waits_for = protobuf_string(progress.waits_for);
-    } else if (due_s <= now_s) {
+    } else if (due_s <= now_s ||
+               (vm_backups_are_planned(vm) && !vm_is_owned_by(vm, &backups->chosen_by))) {
+        /* The other obstacles may pass by themselves before the next backup is due. */
         reply->waits_for = protobuf_string(vm_backups_obstacle(admin_registry(admin), vm) ?: "");
     }
 }

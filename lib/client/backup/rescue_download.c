@@ -31,7 +31,8 @@ static void downloads_cleanup(struct downloads *downloads)
 static enum exit_code downloads_add(const struct client_context *client,
                                     struct downloads *downloads, const struct known_copy *copy)
 {
-    static const char hint[] = "name the copies by their ids, which `tccpctl vm disk copies` shows";
+    static const char hint[] = "`tccpctl vm disk copies -o wide` shows ids: name each copy by its "
+                               "own, or a whole VM by the DISK ID of its boot disk";
 
     for (size_t i = 0; i < downloads->count; i++) {
         const struct known_copy *other = downloads->copies[i];
@@ -90,6 +91,32 @@ static enum exit_code downloads_choose(const struct client_context *client,
                                   "no node has a disk of %s", word);
 }
 
+static bool is_downloaded(const struct downloads *downloads, const struct digest *disk)
+{
+    for (size_t i = 0; i < downloads->count; i++) {
+        if (digest_equal(&downloads->copies[i]->stored.disk, disk)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A copy's id names one disk, although the user may mean its whole VM. */
+static void omissions_warn(const struct client_context *client, const struct downloads *downloads,
+                           const struct disk_copies *copies)
+{
+    for (size_t i = 0; i < copies->count; i++) {
+        const struct known_copy *copy = &copies->items[i];
+
+        if (is_downloaded(downloads, &copy->stored.vm) &&
+            !is_downloaded(downloads, &copy->stored.disk)) {
+            client_warn(client, "disk-not-rescued",
+                        "the backup will lack %s, unless you name that too",
+                        known_copy_title(copy).text);
+        }
+    }
+}
+
 /* The backup's file system has to be large anyway, which /tmp may not be. */
 static enum exit_code parent_make(const struct client_context *client, struct downloads *downloads,
                                   const char *out)
@@ -131,6 +158,9 @@ static enum exit_code rescue_try(const struct rescue_request *request, bool *ret
                            "snapshots are rescued one disk at a time");
     }
     CLIENT_TRY(parent_make(client, &downloads, request->out));
+    if (request->snapshot == 0) {
+        omissions_warn(client, &downloads, &copies);
+    }
     for (size_t i = 0; i < downloads.count; i++) {
         const struct known_copy *copy = downloads.copies[i];
 

@@ -141,6 +141,8 @@ web() {
     tccpctl vm stop www --force --wait
     tccpctl vm delete www --yes
     web 'disk = {"data=3M"}'
+    run -0 tccpctl vm apply site/web.vm --dry-run
+    [[ $output == *"web gets the existing disk data: "*www* ]]
     applies "launch attach-disk:data grow-disk:data" site/web.vm
 }
 

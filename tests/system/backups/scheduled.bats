@@ -141,6 +141,11 @@ deletion_hits_nothing_else() {
     refute grep -rlaF "$(cut -d: -f2 logins/bucket)" tc1/state n1/state run
     customer vm stop web --force --wait
     deletion_hits_nothing_else
+    # No backup is due, but the next one will wait.
+    perimeter_tool user new dave --no-passphrase --out dave.key
+    customer vm owner add web dave.key.pub --role admin --yes
+    customer vm owner remove web dave.key.pub --yes
+    schedule_has web '.waits_for | test("revoke")'
     customer vm delete web --yes
     rm -r image store/objects/*/[0-9a-f][0-9a-f][0-9a-f][0-9a-f]*
     customer vm backup restore web --name web2 --wait

@@ -566,6 +566,8 @@ has_no_snapshots() {
     finds again data "$record"
     finds again unused 0
     [ "$(perimeter_json '.second_disks | join(" ")' vm get again)" = 'data logs unused' ]
+    printf '%s\n' 'name = "third"' 'image = "image"' 'disk = {"data=1G"}' >third.vm
+    refused 1 'several disks are named data' vm apply third.vm
     discard again
     mv moved backup
 }

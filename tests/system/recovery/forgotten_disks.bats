@@ -210,6 +210,8 @@ is_refused() {
     has_copies spare 'current deleted'
     is_refused vm launch image --name spare --again
     [ "$(customer vm rescue --from-nodes spare --out second -o json | jq -c .second_disks)" = '["extra"]' ]
+    run -0 customer vm rescue --from-nodes "$(copies spare '.[] | select(.disk == null).copy')" --out boot-only
+    [[ $output == *"will lack"*extra* ]]
     refute compgen -G '*.download.*'
     customer vm import second --name spare --wait
     boots_as spare 2
