@@ -122,6 +122,7 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
     OWN(restore_order) struct restore_order with_shares = {0};
     OWN(client_session) struct client_session *member = NULL;
     struct refusal refusal = {.code = REFUSAL_NONE};
+    enum exit_code exit_code;
     OWN(bytes) struct bytes file = {0};
 
     CLI_TRY(file_load(&cli->client, path, SIGNED_DOCUMENT_SIZE_MAX, &file));
@@ -138,8 +139,16 @@ static enum exit_code order_send(const struct cli *cli, const char *path,
     }
     CLI_TRY(member_open(cli, ret_order, decisions, &member));
     CLI_TRY(unlock_signatures(cli, member, path, document));
-    return session_ask(member, SESSION_READ, "recover", ADMIN_REQUEST(recovery_order, document),
-                       &response);
+    exit_code = session_ask(member, SESSION_READ, "recover",
+                            ADMIN_REQUEST(recovery_order, document), &response);
+    if (session_refusal(member) == REFUSAL_UNKNOWN_SIGNER) {
+        note(cli,
+             "If this member has not seen the last succession, remove %s. The earlier set of keys "
+             "then signs it again, with a --root that has only the earlier successions beside it, "
+             "and with their last manifest.",
+             path);
+    }
+    return exit_code;
 }
 
 static enum exit_code order_bring(const struct cli *cli, const char *path)

@@ -262,7 +262,7 @@ static void add_unknown(const struct admin_session *session, const char *word,
             unknown->is_condemned
                 ? "is being destroyed"
                 : "frozen: its node has it, and this coordinator does not know it; `tccpctl vm "
-                  "delete` destroys it");
+                  "delete` ends it, but erases no persistent disk");
     }
 }
 

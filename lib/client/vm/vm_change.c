@@ -158,8 +158,10 @@ static enum exit_code start_await_stop(struct client_session *session,
     if (!vm->stop_pending || vm_has_ended(vm)) {
         return EXIT_DONE;
     }
-    client_note(session_context(session), "%s is being stopped, and will be started afterwards",
-                vm->name);
+    client_note(
+        session_context(session),
+        "%s is being stopped, and will be started afterwards unless you interrupt this command",
+        vm->name);
     return vm_wait_for_stop(session, &result->subject,
                             "the guest is still shutting down, and no start was asked for: run "
                             "`tccpctl vm start` again");

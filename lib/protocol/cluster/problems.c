@@ -553,8 +553,8 @@ static void look_at_networks(const struct finder *finder)
 
     for (size_t i = 0; i < status->n_networks_without_node; i++) {
         tell(finder, PROBLEM_NETWORK_WITHOUT_NODE, status->networks_without_node[i],
-             "name its bridge under `networks` in the nodes' launcher.conf, or run `tccpctl "
-             "network remove NAME`",
+             "bring its nodes back, or name its bridge under `networks` in the nodes' "
+             "launcher.conf; `tccpctl network remove NAME` removes one that is not needed",
              "no live node has the network %s", status->networks_without_node[i]);
     }
     for (size_t i = 0; i < status->n_networks_nearly_full; i++) {

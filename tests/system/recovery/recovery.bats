@@ -183,8 +183,25 @@ has_problem() {
 @test "a second recovery takes longer than a lease: the VM was paused, goes on, and still migrates" {
     is_paused() { [ "$(process_field "$(cat web.pid)" 1)" = T ]; }
     eventually 40 n2 -- is_paused
-    signs again 1
-    signs again 2
+    # The holders have begun to replace a key, which the survivor does not know.
+    mkdir earlier
+    cp ete/perimeter.root earlier/
+    perimeter_tool ete new-key ete/key-4.pem --no-passphrase
+    perimeter_tool ete succeed --remove ete/key-1.pem.pub --add ete/key-4.pem.pub --key ete/key-2.pem --yes
+    perimeter_tool ete succeed --key ete/key-3.pem --yes
+    perimeter_manifest 3
+    for key in 2 4; do
+        perimeter_tool ete sign "$([ $key = 2 ] && echo manifest || echo next.signed)" --key ete/key-$key.pem \
+            --previous manifest.signed --out next.signed --yes
+    done
+    for key in 2 4; do
+        perimeter_tool ete recover again --manifest next.signed --key ete/key-$key.pem --yes
+    done
+    run -3 perimeter_local tc3 cluster recover --order again.order
+    [[ $output == *"with a --root that has only the earlier successions"* ]]
+    rm again.order
+    signs again 2 --root earlier/perimeter.root --era 4
+    signs again 3 --root earlier/perimeter.root --era 4
     perimeter_local tc3 cluster recover --order again.order --timeout 60s
     eventually 60 n2 tc3 -- vm_is web running
     eventually 30 n1 n2 tc3 -- perimeter_ctl vm migrate web --node n1 --wait --timeout 60s
