@@ -180,7 +180,8 @@ results() {
     [[ $(customer vm get brief) == *"vm allow"* ]]
     is_open 4435
     refute is_open 8080
-    printf '%s\n' 'name = "brief"' 'image = "image"' 'network = {"lan"}' 'allow = {}' 'ephemeral = true' 'after = 1s' >brief.vm
+    printf '%s\n' 'name = "brief"' 'image = "image"' 'network = {"lan"}' 'allow = {}' 'ephemeral = true' \
+        'after = 1s' >brief.vm
     customer vm apply brief.vm
     refute is_open 4435
     refute has_problem vms-firewall-lost
