@@ -215,7 +215,7 @@ fi
 # whole_lines [FILE]: prints the input without an unfinished last line. A serial console delivers a line byte by byte.
 whole_lines()
 {
-    { cat "$@" && echo; } | head -n -1
+    { cat "$@" && echo; } | sed '$d'
 }
 
 # console_shows NAME PATTERN: succeeds if a finished line of that machine's console matches.
