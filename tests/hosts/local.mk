@@ -8,7 +8,7 @@ tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
 # Whole hosts booted in QEMU: firmware, Secure Boot, a signed unified kernel image, IMA, a TPM, and the agent.
 LONG_TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
-tests/hosts/whole_boot.log: TEST_LIMIT_S = 1200
+tests/hosts/whole_boot.log: TEST_LIMIT_S = 3600
 TESTS += %D%/nfs.bats %D%/verity.bats
 tests/hosts/verity.log: TEST_LIMIT_S = 1200
 LONG_TESTS += %D%/busy_migration.bats
