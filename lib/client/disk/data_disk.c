@@ -187,16 +187,17 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     status = disk_key_open(&job.vm, disk, &job.key, &refusal);
     CLIENT_TRY(client_check_either(client, goal.what, status, &refusal));
     if (owner_table_find(&job.key.owners.table, &job.key.stranger).role == OWNER_ADMIN) {
-        client_warn(client, "disk-key-shared",
-                    "the key %s, which is not an owner of %s, also has access to the disk's key; "
-                    "`tccpctl vm owner remove %s %s` takes its rights to the disk away",
-                    hex_short(digest_view(&job.key.stranger)).text, job.vm.name,
-                    scoped_name_of(client, job.vm.name).text, hex_digest(&job.key.stranger).text);
+        client_alert(client, "disk-key-shared",
+                     "the key %s, which is not an owner of %s, also has access to the disk's key; "
+                     "`tccpctl vm owner remove %s %s` takes its rights to the disk away",
+                     hex_short(digest_view(&job.key.stranger)).text, job.vm.name,
+                     scoped_name_of(client, job.vm.name).text, hex_digest(&job.key.stranger).text);
     } else if (!digest_is_zero(&job.key.stranger)) {
-        client_warn(client, "disk-key-shared",
-                    "the disk was created by the key %s, which is not an owner of %s and can still "
-                    "decrypt the disk's files; if you do not trust it, use a new disk",
-                    hex_short(digest_view(&job.key.stranger)).text, job.vm.name);
+        client_alert(
+            client, "disk-key-shared",
+            "the disk was created by the key %s, which is not an owner of %s and can still "
+            "decrypt the disk's files; if you do not trust it, use a new disk",
+            hex_short(digest_view(&job.key.stranger)).text, job.vm.name);
     }
     if (disk->can_move) {
         CLIENT_TRY(vm_wait_for_rest(session, goal.what, job.vm.status, &attachment->vm_has_ended));

@@ -289,7 +289,9 @@ loses_coordinator() {
     rm image/web.launch
     fails_with "has a VM named web" customer vm launch image --name web --ephemeral
     as next vm launch image --name fresh --may-migrate --signed-by carol.key.pub --wait
-    as next vm disk attach fresh logs --wait
+    # `vm apply` attaches quietly too.
+    run -0 as next vm disk attach fresh logs --wait --quiet
+    [[ $output == *"the disk was created by the key"* ]]
     as next vm stop web --force --yes --wait
     as next vm policy set web --name shop
     as next vm start shop --wait
