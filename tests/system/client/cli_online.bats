@@ -213,24 +213,29 @@ json() {
 @test "a user has sixteen connections at a time, and is told when there are more" {
     local i pids=() key=config/tccp/alice.key
 
+    # The next connection begins only after this one's handshake, so that they do not compete for the last place.
     connect() {
-        openssl s_client -quiet -tls1_3 -alpn tccp-admin/1 -connect "127.0.0.1:$api" -cert "$key.crt" -key "$key" \
-            >/dev/null 2>&1 </dev/null 3>&- &
+        local log=$BATS_TEST_TMPDIR/connection-${#pids[@]}
+
+        openssl s_client -brief -ign_eof -tls1_3 -alpn tccp-admin/1 -connect "127.0.0.1:$api" -cert "$key.crt" \
+            -key "$key" >"$log" 2>&1 </dev/null 3>&- &
+        pids+=($!)
+        wait_until 60 grep -qs 'CONNECTION ESTABLISHED' "$log"
     }
-    # A connection is dropped if tccpctl itself has the last place, or if its handshake is late on a busy machine.
-    # So each attempt first replaces those that have ended.
+    # The member may not have seen the end of the last tccpctl yet. A connection that it finds surplus then stays open
+    # without a place, and so each attempt adds one.
     is_refused() {
-        for ((i = 0; i < 16; i++)); do
-            if ! kill -0 "${pids[i]:-}" 2>/dev/null; then
-                connect
-                pids[i]=$!
-            fi
-        done
+        connect || return
         t status -o json
         [ "$code" != 0 ] && [ "$(error_code)" = limit ]
     }
     is_served() { t status && [ "$code" = 0 ]; }
+    for ((i = 0; i < 15; i++)); do
+        connect
+    done
+    wait_until 60 is_served
     wait_until 60 is_refused
+    [[ $errors == *"has 16 connections already"* ]]
     kill "${pids[@]}"
     wait_until 60 is_served
 }
