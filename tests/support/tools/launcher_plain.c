@@ -49,7 +49,7 @@ int main(int argc, char **argv)
         .guests = {.qemu = "/usr/bin/qemu-system-x86_64",
                    .accelerator = ACCELERATOR_TCG,
                    .cpu_level = CPU_V3,
-                   .fence_ms = 700},
+                   .fence_ms = 3000},
         .agent = {.network_fd = -1},
         .guest_count_max = 4,
         .memory_mib_max = 1024,

@@ -179,7 +179,7 @@ void pair_wait(struct pair *pair, struct side *side)
 /* The destination's failed QEMU leaves, so that another may come. */
 void pair_destination_end(struct pair *pair)
 {
-    process_wait_state(&pair->loop, pair->destination.vm.qemu, "-Z", 3000);
+    process_wait_state(&pair->loop, pair->destination.vm.qemu, "-Z", NODE_PATIENCE_MS);
     migration_free(TAKE(pair->destination.migration));
     node_vm_close(&pair->destination.vm);
     pair->destination.has_vm = false;

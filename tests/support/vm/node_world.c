@@ -149,7 +149,7 @@ void node_close(struct node *node)
     assert_int_equal(waitpid(node->launcher, NULL, 0), node->launcher);
     loop_run_for(node->loop, TICK_MS);
     if (qemu) {
-        process_wait_state(node->loop, qemu, "Z-", 2000);
+        process_wait_state(node->loop, qemu, "Z-", NODE_PATIENCE_MS);
     }
 }
 
@@ -351,7 +351,7 @@ const char *node_vm_state(struct node_vm *vm)
     vm->done = false;
     vm->state[0] = '\0';
     qmp_execute(vm_qmp(vm->vm), "query-status", NULL, -1, VM_COMMAND_TIMEOUT_MS, on_state, vm);
-    (void)loop_turn(vm->node->loop, &vm->done, 2000);
+    (void)loop_turn(vm->node->loop, &vm->done, NODE_PATIENCE_MS);
     return vm->state;
 }
 

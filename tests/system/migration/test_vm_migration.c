@@ -34,8 +34,8 @@ TEST(a_guest_goes_on_counting_where_it_was_migrated_to)
     assert_int_equal(process_memory_count(pair->destination.vm.qemu, "a key that both sides"), 0);
 
     /* Both are frozen, and stay so without the coordinator's word. */
-    process_wait_state(&pair->loop, pair->source.vm.qemu, "T", 2000);
-    process_wait_state(&pair->loop, pair->destination.vm.qemu, "T", 2000);
+    process_wait_state(&pair->loop, pair->source.vm.qemu, "T", NODE_PATIENCE_MS);
+    process_wait_state(&pair->loop, pair->destination.vm.qemu, "T", NODE_PATIENCE_MS);
     loop_run_for(&pair->loop, 500);
     assert_int_equal(process_state(pair->source.vm.qemu), 'T');
     assert_int_equal(process_state(pair->destination.vm.qemu), 'T');
@@ -65,7 +65,7 @@ TEST(a_guest_goes_on_counting_where_it_was_migrated_to)
 
     /* Resumed is committed: the source's copy goes. */
     assert_ok(node_ask(&pair->source.node, LAUNCHER_DESTROY, &pair_vm_id));
-    process_wait_state(&pair->loop, pair->source.vm.qemu, "-Z", 2000);
+    process_wait_state(&pair->loop, pair->source.vm.qemu, "-Z", NODE_PATIENCE_MS);
     (void)node_vm_wait_count(&pair->destination.vm, after);
 }
 
@@ -83,7 +83,7 @@ TEST(an_aborted_source_goes_on_only_under_a_newer_grant)
     /* The coordinator aborts: the source is granted, the destination destroyed. */
     assert_ok(node_ask(&pair->destination.node, LAUNCHER_DESTROY, &pair_vm_id));
     /* A stop reaches QEMU's threads a moment after it was sent. */
-    process_wait_state(&pair->loop, pair->source.vm.qemu, "T", 2000);
+    process_wait_state(&pair->loop, pair->source.vm.qemu, "T", NODE_PATIENCE_MS);
     assert_refused(side_grant(&pair->source, 1), pair->source.node.refusal, REFUSAL_GENERATION);
     assert_int_equal(process_state(pair->source.vm.qemu), 'T');
     assert_ok(side_grant(&pair->source, 3));

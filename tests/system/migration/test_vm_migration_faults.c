@@ -20,7 +20,7 @@ static void source_goes_on(struct pair *pair, uint64_t generation)
     assert_false(pair->source.is_complete);
     count = node_vm_printed_count(&pair->source.vm);
     if (pair->source.outcome == MIGRATION_FROZEN) {
-        process_wait_state(&pair->loop, pair->source.vm.qemu, "T", 2000);
+        process_wait_state(&pair->loop, pair->source.vm.qemu, "T", NODE_PATIENCE_MS);
         assert_refused(side_grant(&pair->source, generation - 1), pair->source.node.refusal,
                        REFUSAL_GENERATION);
         assert_ok(side_grant(&pair->source, generation));

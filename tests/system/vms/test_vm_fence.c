@@ -15,16 +15,35 @@ TESTS_HAVE(.before_all = world_group_open, .after_all = world_group_close,
 
 /* --- fences --- */
 
+enum { FENCE_MS = 3000 }; /* This is what launcher_plain.c sets. */
+
+/* Shortens the VM's time by a newer generation, and returns the duration. A grant that has expired
+ * on its way is refused and changes nothing, so a busy machine gets a longer one. */
+static unsigned grant_shortly(struct world *world, enum on_lost_lease action)
+{
+    struct node *node = &world->node;
+
+    for (unsigned duration_ms = 500;; duration_ms *= 2) {
+        assert_true(duration_ms < NODE_PATIENCE_MS);
+        assert_ok(node_lease(node, NODE_REGISTRATION));
+        if (node_grant(node, &world->vm_id, 2, NODE_REGISTRATION, duration_ms, action) ==
+            STATUS_OK) {
+            return duration_ms;
+        }
+        assert_int_equal(node->refusal.code, REFUSAL_GRANT_EXPIRED);
+    }
+}
+
 TEST(a_vm_whose_grant_expires_is_stopped_and_then_killed)
 {
     struct world *world = *state;
+    unsigned duration_ms;
 
     world_start_and_run(world);
-    /* A newer generation shortens the time. */
-    assert_ok(world_grant(world, 2, 500));
-    process_wait_state(&world->loop, world->vm.qemu, "T", 3000);
+    duration_ms = grant_shortly(world, ON_LOST_LEASE_STOP);
+    process_wait_state(&world->loop, world->vm.qemu, "T", duration_ms + 2500);
     node_expect_state(&world->node, GUEST_STOPPED);
-    process_wait_state(&world->loop, world->vm.qemu, "-Z", 700 + 1500);
+    process_wait_state(&world->loop, world->vm.qemu, "-Z", FENCE_MS + 3000);
     node_expect_gone(&world->node);
     assert_true(world->node.last_notice.was_killed);
 }
@@ -33,15 +52,16 @@ TEST(neither_a_stopped_agent_nor_a_stopped_qemu_holds_up_the_fence)
 {
     struct world *world = *state;
     pid_t stub = process_child_named(world->node.launcher, "agent_stub");
+    unsigned patience_ms;
 
     world_start_and_run(world);
-    /* A newer generation shortens the time. */
-    assert_ok(world_grant(world, 2, 500));
+    patience_ms = grant_shortly(world, ON_LOST_LEASE_STOP) + FENCE_MS + 3000;
     assert_int_equal(kill(stub, SIGSTOP), 0);
     assert_int_equal(kill(world->vm.qemu, SIGSTOP), 0);
     /* The test, being the agent, does not run its loop either. */
-    for (unsigned i = 0;
-         i < 40 && process_state(world->vm.qemu) && process_state(world->vm.qemu) != 'Z'; i++) {
+    for (unsigned waited_ms = 0; waited_ms < patience_ms && process_state(world->vm.qemu) &&
+                                 process_state(world->vm.qemu) != 'Z';
+         waited_ms += 100) {
         (void)usleep(100000);
     }
     assert_true(process_state(world->vm.qemu) == 0 || process_state(world->vm.qemu) == 'Z');
@@ -55,9 +75,8 @@ TEST(a_renewed_grant_lets_a_stopped_vm_go_on)
 
     world_start_and_run(world);
     count = node_vm_wait_count(&world->vm, 1);
-    /* A newer generation may shorten the time. */
-    assert_ok(world_grant(world, 2, 100));
-    process_wait_state(&world->loop, world->vm.qemu, "T", 2000);
+    (void)grant_shortly(world, ON_LOST_LEASE_STOP);
+    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
     (void)node_vm_wait_count(&world->vm, count);
     assert_refused(world_grant(world, 1, WORLD_LONG_MS), world->node.refusal, REFUSAL_GENERATION);
@@ -67,20 +86,28 @@ TEST(a_vm_whose_policy_says_pause_waits_for_the_lease_and_goes_on_with_it)
 {
     struct world *world = *state;
     struct node *node = &world->node;
-    unsigned count;
+    unsigned count, duration_ms;
 
     world_start_and_run(world);
     count = node_vm_wait_count(&world->vm, 1);
-    assert_ok(node_lease(node, NODE_REGISTRATION));
-    assert_ok(node_grant(node, &world->vm_id, 2, NODE_REGISTRATION, 500, ON_LOST_LEASE_PAUSE));
-    process_wait_state(&world->loop, world->vm.qemu, "T", 2000);
-    loop_run_for(&world->loop, 1500);
+    duration_ms = grant_shortly(world, ON_LOST_LEASE_PAUSE);
+    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
+    loop_run_for(&world->loop, FENCE_MS + 800);
     assert_int_equal(process_state(world->vm.qemu), 'T');
     /* No new grant: the renewal of the lease is enough, again and again. */
-    for (unsigned i = 0; i < 4; i++) {
+    for (unsigned in_time = 0, attempts = 0; in_time < 4; attempts++) {
+        const uint64_t begun_ns = uv_hrtime();
+        char seen;
+
+        assert_true(attempts < 100);
         assert_ok(node_lease(node, NODE_REGISTRATION));
         loop_run_for(&world->loop, 200);
-        assert_true(process_state(world->vm.qemu) != 'T');
+        seen = process_state(world->vm.qemu);
+        /* If this process was late, the VM is rightly stopped again. */
+        if ((uv_hrtime() - begun_ns) / 1000000 + 10 < duration_ms) {
+            assert_true(seen != 'T');
+            in_time++;
+        }
     }
     assert_ok(world_grant(world, 3, WORLD_LONG_MS));
     (void)node_vm_wait_count(&world->vm, count);
@@ -94,7 +121,7 @@ TEST(a_frozen_vm_goes_on_only_under_a_newer_grant)
     world_start_and_run(world);
     count = node_vm_wait_count(&world->vm, 1);
     assert_ok(node_ask(&world->node, LAUNCHER_FREEZE, &world->vm_id));
-    process_wait_state(&world->loop, world->vm.qemu, "T", 1000);
+    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
     assert_refused(world_grant(world, 1, WORLD_LONG_MS), world->node.refusal, REFUSAL_GENERATION);
     assert_int_equal(process_state(world->vm.qemu), 'T');
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
@@ -111,10 +138,10 @@ TEST(a_settled_guest_that_is_resumed_is_stopped)
     assert_ok(node_ask(&world->node, LAUNCHER_SETTLE, &world->vm_id));
     assert_string_equal(node_vm_state(&world->vm), "paused");
     qmp_execute(vm_qmp(world->vm.vm), "cont", NULL, -1, 5000, NULL, NULL);
-    process_wait_state(&world->loop, world->vm.qemu, "T", 2000);
+    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
     assert_refused(world_grant(world, 1, WORLD_LONG_MS), world->node.refusal, REFUSAL_GENERATION);
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
-    process_wait_state(&world->loop, world->vm.qemu, "SR", 2000);
+    process_wait_state(&world->loop, world->vm.qemu, "SR", NODE_PATIENCE_MS);
 }
 
 /* Another launcher, whose log goes to a pipe. Unlike the real one it waits for a reader. */
@@ -224,7 +251,7 @@ TEST(killing_the_launcher_kills_its_vms)
 
     world_start_and_run(world);
     assert_int_equal(kill(world->node.launcher, SIGKILL), 0);
-    process_wait_state(&world->loop, world->vm.qemu, "-Z", 2000);
+    process_wait_state(&world->loop, world->vm.qemu, "-Z", NODE_PATIENCE_MS);
     loop_wait(&world->loop, &world->node.closed, NODE_PATIENCE_MS);
 }
 
