@@ -3,6 +3,7 @@
 If DIRECTORY/race exists, the next write of a provider's traits loses a race against one that adds HW_CPU_X86_SSE.
 While DIRECTORY/slow exists, each such write takes more than a second.
 A login at /v3/auth/tokens is refused, with a new request id each time, as Keystone does it.
+Its time is added to DIRECTORY/logins before the answer.
 """
 
 import json
@@ -33,6 +34,8 @@ placement = wsgi.init_application()
 def application(environ: dict, start_response: Callable) -> Iterable[bytes]:
     request = Request(environ)
     if request.path == "/v3/auth/tokens":
+        with open(directory / "logins", "a") as file:
+            print(int(time.time()), file=file)
         start_response("401 Unauthorized", [("X-OpenStack-Request-Id", f"req-{uuid.uuid4()}")])
         return []
     is_write = request.method == "PUT" and request.path.endswith("/traits")

@@ -11,7 +11,8 @@ load_support() {
 setup_file() {
     load_support
     perimeter_begin
-    perimeter_lease=9s
+    # The lease outlasts the time until a challenge, a short outage, and the agent's longest pause between attempts.
+    perimeter_lease=18s
     perimeter_make 1 2
     perimeter_start tc1
     perimeter_bootstrap
@@ -68,9 +69,9 @@ tc1_log_size() {
     size=$(tc1_log_size)
     kill -STOP "$(tpm_pid)"
     # Longer than until the next challenge, which comes at a third of the lease.
-    sleep 5
+    sleep 7
     kill -CONT "$(tpm_pid)"
-    eventually 10 n1 tc1 -- node_renewed_after n1 "$(renewal)"
+    eventually 20 n1 tc1 -- node_renewed_after n1 "$(renewal)"
     [ "$(registration)" = "$before" ]
     refute grep -qE 'coordinator-connection-lost|registration-lost|tpm-' "$run/n1.log"
     tc1_is_content_since "$size"
@@ -80,7 +81,7 @@ tc1_log_size() {
     local before hellos
     before=$(registration)
     kill -STOP "$(tpm_pid)"
-    eventually 20 n1 tc1 -- node_is n1 expired
+    eventually 40 n1 tc1 -- node_is n1 expired
     eventually 15 n1 -- logged tpm-unavailable 1
     grep -q 'tpm-unavailable.*reason=".*does not answer.*hint="' "$run/n1.log"
     # Its agent lives, does not spin, and leaves the coordinator alone.
@@ -113,7 +114,7 @@ tc1_log_size() {
     before=$(registration)
     size=$(tc1_log_size)
     kill -KILL "$(tpm_pid)"
-    eventually 10 n1 -- logged tpm-unavailable 1
+    eventually 20 n1 -- logged tpm-unavailable 1
     grep -q 'tpm-unavailable.*reason=".*hint="' "$run/n1.log"
     cpu=$(($(process_field "$(process_pid n1)" 12) + $(process_field "$(process_pid n1)" 13)))
     sleep 2
@@ -132,7 +133,7 @@ tc1_log_size() {
     local before
     before=$(registration)
     kill -KILL "$(tpm_pid)"
-    eventually 25 n1 tc1 -- node_is n1 expired
+    eventually 40 n1 tc1 -- node_is n1 expired
     logged tpm-unavailable 1
     swtpm_start "$perimeter/tpm/n1"
     eventually 20 n1 tc1 -- registered_after "$before"
@@ -145,7 +146,7 @@ tc1_log_size() {
     before=$(registration)
     size=$(tc1_log_size)
     swtpm_reset "$perimeter/tpm/n1"
-    eventually 15 n1 tc1 -- registered_after "$before"
+    eventually 30 n1 tc1 -- registered_after "$before"
     grep -q 'registration-lost.*reason="the TPM was reset"' "$run/n1.log"
     refute grep -q 'tpm-unavailable' "$run/n1.log"
     tc1_is_content_since "$size"

@@ -95,6 +95,7 @@ plant() {
     customer image verify backup
     snapshots_are web early
     eventually 30 n2 -- is_empty exports
+    eventually 30 n2 -- perimeter_logged n2 snapshots-removed
     run -1 customer vm export web backup
     [[ $output == *"exists already"* ]]
     refute grep -rlaF $MARK backup tc? n? run

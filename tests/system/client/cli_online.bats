@@ -435,25 +435,30 @@ policy() {
 }
 
 @test "an upload that was interrupted goes on" {
-    policy big 150000
-    size=$(stat -c %s big)
-    "$tccpctl" -q policy upload big >/dev/null 2>&1 </dev/null 3>&- &
-    upload=$!
     received() {
         t policy list -o json
         json ".[] | select(.size == $size) | .received"
     }
     some_received() { [ -n "$(received)" ]; }
-    # It goes on for a moment at a time, until some of it is there.
-    for ((i = 0; i < 500; i++)); do
-        kill -STOP $upload
-        ! some_received || break
-        kill -CONT $upload
-        sleep 0.02
+    # An upload may finish while this shell waits for the processor. Then another set is tried.
+    for count in 150000 150001 150002; do
+        policy big $count
+        size=$(stat -c %s big)
+        "$tccpctl" -q policy upload big >/dev/null 2>&1 </dev/null 3>&- &
+        upload=$!
+        # It goes on for a moment at a time, until some of it is there.
+        for ((i = 0; i < 500; i++)); do
+            kill -STOP $upload || break
+            ! some_received || break
+            kill -CONT $upload || break
+            sleep 0.02
+        done
+        some_received
+        kill -KILL $upload || true
+        wait $upload || true
+        # The last piece may still be on its way.
+        [ $((size - $(received))) -le 262144 ] || break
     done
-    some_received
-    kill -KILL $upload
-    wait $upload || true
     [ "$(received)" -gt 0 ]
     [ "$(received)" -lt "$size" ]
     t policy upload big -o json

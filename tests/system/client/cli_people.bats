@@ -112,7 +112,7 @@ results() {
 @test "a ledger that an editor saved still keeps a key from signing a version twice" {
     tccpctl ete sign manifest --key ete/key-1.pem --yes
     sed -i '1s/^/\xef\xbb\xbf/' ete/key-1.pem.ledger
-    sed 's/30s/40s/' manifest >other
+    sed 's/= 30s$/= 40s/' manifest >other
     says 3 "same version" ete sign other --key ete/key-1.pem --yes
 }
 

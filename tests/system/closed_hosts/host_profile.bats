@@ -261,11 +261,16 @@ request_renewal() {
     has_profile n3 false
 }
 
+has_ended() {
+    [[ $(perimeter_json .state vm get "$1") == @(lost|stopped) ]]
+}
+
 @test "a node can withhold what QEMU printed" {
     for name in n1 n3; do
         customer vm launch image --name on-$name --node $name --no-restart --wait
         kill -TERM "$(perimeter_qemus $name)"
         eventually 30 $name -- perimeter_logged $name " vm-ended vm=$(vm_id on-$name | cut -c 1-8)"
+        eventually 30 $name tc1 -- has_ended on-$name
         customer vm delete on-$name --yes --wait
     done
     perimeter_logged n3 'terminating on signal'

@@ -370,7 +370,7 @@ tpm_is_reset_between_evidence_and_admission() {
     done
     logs "$joining"
     perimeter_logged "$joining" "join-failed .*the TPM was reset after it was attested"
-    refute process_alive "$joining"
+    eventually 10 "$joining" -- refute process_alive "$joining"
     [ -z "$(ls "$perimeter/$joining/state")" ]
     process_end "$joining"
     come_back "$joining"

@@ -67,7 +67,8 @@ put_back() {
     row=$(committed web)
     customer vm stop web --wait
     disk_has web .closed
-    cp -a "$(files)" first-stop
+    # The agent may still be replacing a file.
+    eventually 30 n1 -- cp -aT "$(files)" first-stop
     customer vm start web --wait
     boots_with web "$row"
     echo "$rows" >first-stop.rows
@@ -104,7 +105,7 @@ is_lost_with_its_store() {
 @test "when its store is killed it ends, and says so" {
     eventually 60 n1 -- is_lost_with_its_store
     customer vm stop web --force --wait
-    cp -a "$(files)" latest
+    eventually 30 n1 -- cp -aT "$(files)" latest
 }
 
 @test "files that are older, mixed, changed or missing are refused by name, and the right ones taken again" {
@@ -116,7 +117,7 @@ is_lost_with_its_store() {
     # Only now is one state alone the right one: of a disk that is not closed, the tree's may be late enough.
     disk_has web .closed
     rm -r latest
-    cp -a "$(files)" latest
+    eventually 30 n1 -- cp -aT "$(files)" latest
     cp first-stop/0.log "$(files)"
     run -3 customer vm start web --wait
     put_back latest

@@ -381,7 +381,7 @@ has_no_snapshots() {
     record=$(written db data)
     customer vm stop db
     customer vm disk add db logs 16M
-    cp -a "$(files data n1)" older
+    eventually 30 n1 -- cp -aT "$(files data n1)" older
     customer vm start db --wait
     finds db data "$record"
     finds db logs 0

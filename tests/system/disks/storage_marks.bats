@@ -68,8 +68,11 @@ mount_points_are_untouched() {
     run -1 customer vm launch image --name wrong --may-migrate --ephemeral
     run -1 customer vm launch image --name wrong --node n1
     mount_points_are_untouched n1/{shared,disk} n2/shared
-    run perimeter_ctl status
-    [[ $output == *"not mounted or not marked (2)"*"nodeagent --mark-storage"* ]]
+    # A follower may answer, which can be behind.
+    status_says_why() {
+        [[ $(perimeter_ctl status 2>&1) == *"not mounted or not marked (2)"*"nodeagent --mark-storage"* ]]
+    }
+    eventually 30 tc1 tc2 tc3 -- status_says_why
     [ "$(perimeter_json '.[0].unmarked | join(" ")' node list)" = 'shared-directory disk-directory' ]
     perimeter_logged n1 "storage-unavailable key=disk-directory directory=\"$perimeter/n1/disk\""
 }
@@ -102,7 +105,7 @@ mount_points_are_untouched() {
 }
 
 @test "directories of an earlier release are marked by the disks in them, also if they are mounted late" {
-    umount n1/disk
+    eventually 20 n1 -- umount n1/disk
     rmdir volumes/shared/.tccp-shared-shared volumes/disk/.tccp-disks
     process_signal n1 -HUP
     eventually 30 n1 -- test -d volumes/shared/.tccp-shared-shared
@@ -114,7 +117,7 @@ mount_points_are_untouched() {
 }
 
 @test "no export goes into a mount point that was marked before" {
-    umount n1/export
+    eventually 20 n1 -- umount n1/export
     reports n1 export-directory
     run -1 customer vm export resident backup
     [[ $output == *"export-directory is not mounted"* ]]
@@ -141,7 +144,7 @@ mount_points_are_untouched() {
     local id
 
     id=$(vm_id resident)
-    umount n1/disk
+    eventually 20 n1 -- umount n1/disk
     reports n1 disk-directory
     customer vm delete resident --yes
     eventually 20 n1 -- node_renewed_after n1 "$(perimeter_json .renewal node get n1)"
@@ -155,9 +158,13 @@ mount_points_are_untouched() {
     mount -o remount,bind,ro n1/disk
     eventually 60 n1 -- node_has n1 '.drive == "failed"'
     perimeter_logged n1 'drive-failed .*Read-only file system'
-    [ "$(perimeter_json '.problems[] | select(.code == "nodes-drive-failed") | .severity' status)" = page ]
-    # The agent of a node with VMs logs under its launcher's unit.
-    [[ $(perimeter_json '.problems[] | select(.code == "nodes-drive-failed") | .next' status) == *'-u tccp-launcher'* ]]
+    is_alerted() {
+        local filter='.problems[] | select(.code == "nodes-drive-failed") | .severity + " " + .next'
+
+        # The agent of a node with VMs logs under its launcher's unit.
+        [[ $(perimeter_json "$filter" status) == 'page '*'-u tccp-launcher'* ]]
+    }
+    eventually 30 tc1 tc2 tc3 -- is_alerted
     run -1 customer vm launch image --name doomed --node n1 --ephemeral
     [[ $output == *'cannot take the VM'* ]]
     mount -o remount,bind,rw n1/disk

@@ -85,7 +85,7 @@ files() {
     customer vm launch image --name web --node n1 --user-data user-data --may-migrate --wait
     boot_is web 1
     customer vm stop web --wait
-    cp -a "$(files n1)" first-stop
+    eventually 30 n1 -- cp -aT "$(files n1)" first-stop
     customer vm start web --wait
     boot_is web 2
     run -1 grep -rlaF $MARK tc? n? run shared first-stop

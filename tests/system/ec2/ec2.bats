@@ -41,7 +41,9 @@ console_has() {
     client curl -s -w '%{http_code}' -d Action=DescribeVpcs $url | grep -z 'AuthFailure.*401$'
     client curl -s -d Action=DescribeVpcs --aws-sigv4 aws:amz:us-east-1:ec2 -u "$access_key:guess" $url | grep AuthFailure
     head -c 200000 /dev/zero >large
-    client curl -s --data-binary @large $url | grep RequestEntityTooLarge
+    # The refusal closes the connection, which would fail an upload that has begun.
+    client curl -s -H 'Expect: 100-continue' --expect100-timeout 60 --data-binary @large $url |
+        grep RequestEntityTooLarge
     [ "$(get Account GetCallerIdentity)" = 000000000000 ]
 }
 

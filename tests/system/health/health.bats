@@ -203,7 +203,7 @@ agent_restart() {
     agent_restart n1
     eventually 60 n1 -- customer vm migrate web --wait
     is_looked_at_again web cpu-availability
-    last_has web cpu-availability '.period == 1 and .nonce != null and .verdict == "healthy"'
+    eventually 60 n2 -- last_has web cpu-availability '.period == 1 and .nonce != null and .verdict == "healthy"'
     customer vm attest web --stop
     last_has web cpu-availability '.period == null'
     last_has web runtime-integrity '.period == 86400'

@@ -83,12 +83,13 @@ hit() {
     local pid
 
     pid=$(victim_pid "$1") && [ -n "$pid" ] || return 0
+    # The migration goes on meanwhile, and may end the process.
     if [ "$how" = kill ]; then
-        kill -KILL "$pid"
+        kill -KILL "$pid" || ! pid_alive "$pid"
     else
-        kill -STOP "$pid"
+        kill -STOP "$pid" || ! pid_alive "$pid"
         sleep 2 # How long it is frozen is the fault itself.
-        kill -CONT "$pid"
+        kill -CONT "$pid" || ! pid_alive "$pid"
     fi
 }
 

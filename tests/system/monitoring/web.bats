@@ -171,6 +171,7 @@ other_start() {
     perimeter_ctl audit note '<script>"n1" & co</script>'
     eventually 20 web -- page_has '&#60;script&#62;&#34;n1&#34; &#38; co'
     eventually 20 web -- page_has '<code>tccpctl vm get shop --owner carol</code>'
+    eventually 20 web -- page_has 'class=note.*<code>tccpctl node explain n1</code>'
     refute page_has '<script'
     commands=$(perimeter_web_get / | sed -n 's|.*class=note.*<code>tccpctl \(.*\)</code>|\1|p')
     [ "$(wc -l <<<"$commands")" = 2 ]

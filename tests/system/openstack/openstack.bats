@@ -147,9 +147,9 @@ logins_reach() {
         'password = wrong' >>login.conf
     process_start login env "HOME=$perimeter" tccp-placement --config login.conf
     eventually 60 login -- logins_reach 3
-    mapfile -t times < <(grep /v3/auth/tokens "$run/placement.log" | grep -oE '[0-9]{2}:[0-9]{2}:[0-9]{2}')
+    mapfile -t times <logins
     # Instead of the interval of one second, it has waited for two and then for four.
-    [ $((($(date -ud "${times[2]}" +%s) - $(date -ud "${times[0]}" +%s) + 86400) % 86400)) -ge 6 ]
+    [ $((times[2] - times[0])) -ge 6 ]
     [ "$(grep -c 'HTTP 401' "$run/login.log")" = 1 ]
     process_end login
 }

@@ -77,8 +77,12 @@ has_problem() {
     perimeter_tool user new dave --no-passphrase --out dave.key
     perimeter_ctl user add dave --role operator --public-key dave.key.pub
     eventually 20 tc1 tc2 tc3 -- digests_agree
-    run -1 perimeter_local tc3 cluster recover --order early.order
-    [[ $output == *"a member leads"* ]]
+    # During an election, the refusal has another reason.
+    is_told_of_leader() {
+        run perimeter_local tc3 cluster recover --order early.order
+        [[ $status == 1 && $output == *"a member leads"* ]]
+    }
+    eventually 20 tc1 tc2 tc3 -- is_told_of_leader
     crash tc3
 
     # What tc3 does not hear of.

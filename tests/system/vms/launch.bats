@@ -77,8 +77,8 @@ children() {
     [[ $(vm_customer state wrong) == *image-digest* ]]
     qemu_count n1 0
     is_empty "$perimeter/n1/state/vms"
-    # No descriptor of it either.
-    readlink "/proc/$(children nodeagent)"/fd/* >"$perimeter/descriptors"
+    # No descriptor of it either. Another one may close while they are read.
+    readlink "/proc/$(children nodeagent)"/fd/* >"$perimeter/descriptors" || true
     grep -q socket: "$perimeter/descriptors"
     refute grep -q "$perimeter.*deleted" "$perimeter/descriptors"
 }

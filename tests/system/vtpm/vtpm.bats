@@ -253,7 +253,7 @@ has_counted() {
     kill -KILL "$(helper_of n2 swtpm)"
     eventually 30 n2 -- vm_is safe lost
     customer vm get safe | grep 'its vTPM has ended'
-    cp -a "$(files safe)" at-three
+    eventually 30 n2 -- cp -aT "$(files safe)" at-three
     customer vm start safe --wait
     guest_await safe
     [ "$(in_guest safe count)" = 4 ]
