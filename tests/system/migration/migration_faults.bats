@@ -85,11 +85,11 @@ hit() {
     pid=$(victim_pid "$1") && [ -n "$pid" ] || return 0
     # The migration goes on meanwhile, and may end the process.
     if [ "$how" = kill ]; then
-        kill -KILL "$pid" || ! pid_alive "$pid"
+        kill -KILL "$pid" || refute pid_alive "$pid"
     else
-        kill -STOP "$pid" || ! pid_alive "$pid"
+        kill -STOP "$pid" || refute pid_alive "$pid"
         sleep 2 # How long it is frozen is the fault itself.
-        kill -CONT "$pid" || ! pid_alive "$pid"
+        kill -CONT "$pid" || refute pid_alive "$pid"
     fi
 }
 
