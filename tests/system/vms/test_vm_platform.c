@@ -142,6 +142,10 @@ LONG_TEST(secure_boot_refuses_a_loader_that_nobody_signed)
     source_end(pair);
 }
 
+/* The hardware clock can be behind from the boot on: QEMU starts it at a whole second, and UEFI
+ * writes back a time that it has read earlier. A pause that it had missed would be far longer. */
+enum { CLOCK_LAG_MAX_S = 3, PAUSE_MS = 7000 };
+
 /* Its kernel's own clock stood still meanwhile. */
 static void hardware_clock_is_right(struct node_vm *vm)
 {
@@ -151,7 +155,7 @@ static void hardware_clock_is_right(struct node_vm *vm)
     node_guest_type(vm, "echo clock$((1 + 1)) $(cat /sys/class/rtc/rtc0/since_epoch) ticks");
     said = node_guest_expect(vm, "clock2 ");
     (void)node_guest_expect(vm, "ticks");
-    assert_in_range(strtol(said, NULL, 10), before - 1, time(NULL) + 1);
+    assert_in_range(strtol(said, NULL, 10), before - CLOCK_LAG_MAX_S, time(NULL) + 1);
 }
 
 static void migrate_and_reboot(struct pair *pair, struct guest_plan plan, const char *of_disk)
@@ -168,12 +172,12 @@ static void migrate_and_reboot(struct pair *pair, struct guest_plan plan, const 
     pair_wait(pair, to);
     assert_int_equal(to->outcome, MIGRATION_LOADED);
     /* Both are frozen: a pause that a clock has to show. */
-    loop_run_for(&pair->loop, 3000);
+    loop_run_for(&pair->loop, PAUSE_MS);
     assert_ok(side_grant(to, 3));
     assert_ok(node_vm_run(&to->vm, &pair->files.keys));
     hardware_clock_is_right(&to->vm);
     node_guest_command(&to->vm, "stop", NULL);
-    loop_run_for(&pair->loop, 3000);
+    loop_run_for(&pair->loop, PAUSE_MS);
     assert_ok(node_vm_run(&to->vm, NULL));
     hardware_clock_is_right(&to->vm);
 
