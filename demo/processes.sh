@@ -6,7 +6,7 @@
 #   process_start NAME COMMAND...   starts it in the background
 #   process_alive NAME              whether it runs
 #   process_pid NAME                prints its pid
-#   pid_alive PID                   whether it exists and is no zombie
+#   pid_alive PID                   whether any of its threads exists and is no zombie
 #   process_signal NAME SIGNAL      -KILL, -STOP, -CONT ...: to the process alone
 #   process_end NAME [SECONDS]      TERM, then KILL to what is left of its session; forgets it
 #   processes_end                   all of them, at once
@@ -34,11 +34,13 @@ process_field()
     process_stat "$1" && printf '%s' "${fields[$2 - 1]}"
 }
 
+# A process appears as a zombie as soon as its first thread has ended. Until the others have ended too, it keeps its
+# locks and ports, and a successor would fail to get them. Field 18 is the number of threads.
 pid_alive()
 {
     local fields
 
-    process_stat "$1" && [ "${fields[0]}" != Z ]
+    process_stat "$1" && { [ "${fields[0]}" != Z ] || [ "${fields[17]}" -gt 1 ]; }
 }
 
 process_start()
@@ -70,7 +72,7 @@ process_pid()
     local pid start fields
 
     read -r pid start 2>/dev/null <"$run/$1.pid" || return 1
-    process_stat "$pid" && [ "${fields[19]}" = "$start" ] && [ "${fields[0]}" != Z ] || return 1
+    process_stat "$pid" && [ "${fields[19]}" = "$start" ] && pid_alive "$pid" || return 1
     printf '%s' "$pid"
 }
 
@@ -115,7 +117,7 @@ process_session()
     read -r leader start 2>/dev/null <"$run/$1.pid" || return 0
     # The pid is somebody else's now.
     [ ! -e "/proc/$leader" ] || [ "$(process_field "$leader" 20)" = "$start" ] || return 0
-    ps -o pid=,stat= -s "$leader" | awk '$2 !~ /^Z/ { print $1 }'
+    ps -o pid=,stat=,nlwp= -s "$leader" | awk '$2 !~ /^Z/ || $3 > 1 { print $1 }'
 }
 
 sessions_are_empty()

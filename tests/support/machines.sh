@@ -105,7 +105,7 @@ END
 set -euo pipefail
 name=${!#}
 unit=$UNITS/$name.service.in
-is_active() { [ -e "$MACHINE/$name.pid" ] && grep -qs '^State:.[^Z]' "/proc/$(cat "$MACHINE/$name.pid")/status"; }
+is_active() { [ -e "$MACHINE/$name.pid" ] && grep -qs '^State:.[^Z]' "/proc/$(cat "$MACHINE/$name.pid")"/task/*/status; }
 case $* in
 "enable --now $name" | "start $name")
     if is_active; then exit; fi

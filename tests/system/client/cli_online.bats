@@ -72,6 +72,10 @@ setup() {
     export TCCP_ADDR=127.0.0.1:$api TCCP_PERIMETER=$id TCCP_IDENTITY=$folder/config/tccp/alice.key
 }
 
+teardown() {
+    [ -n "${BATS_TEST_COMPLETED:-}" ] || tail -n 40 "$folder/run/tcd.log"
+}
+
 # The text of a manifest of version $1.
 manifest() {
     cat <<END
@@ -456,7 +460,7 @@ policy() {
         some_received
         kill -KILL $upload || true
         wait $upload || true
-        # The last piece may still be on its way.
+        # The last piece (PIECE_SIZE in cli/policy/policy_store.c) may still be on its way.
         [ $((size - $(received))) -le 262144 ] || break
     done
     [ "$(received)" -gt 0 ]

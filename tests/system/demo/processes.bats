@@ -53,6 +53,19 @@ teardown() {
     refute pid_alive "$child"
 }
 
+@test "a process whose first thread has ended is alive, and releases its lock before its end is reported" {
+    process_start threads flock --no-fork "$run/lock" /usr/bin/python3 -c 'import ctypes, signal, threading, time
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+threading.Thread(target=time.sleep, args=(600,)).start()
+ctypes.CDLL(None).pthread_exit(None)'
+    read -r pid _ <"$run/threads.pid"
+    wait_until 30 grep -q '^State:.Z' "/proc/$pid/status"
+    pid_alive "$pid"
+    process_alive threads
+    process_end threads 1
+    flock --nonblock "$run/lock" true
+}
+
 @test "a pid that belongs to somebody else by now is left alone" {
     sleep 600 3>&- &
     other=$!
