@@ -50,6 +50,9 @@ tests_support_libnodeworld_a_SOURCES = \
 	tests/support/base/processes.c tests/support/base/processes.h
 check_PROGRAMS += tests/support/tools/agent_stub tests/support/tools/launcher_plain
 tests_support_tools_agent_stub_LDADD = $(LINK_VM)
+tests_support_tools_launcher_plain_SOURCES = \
+	tests/support/tools/launcher_plain.c \
+	tests/support/tools/launcher_plain.h
 tests_support_tools_launcher_plain_LDADD = $(LINK_LAUNCHER)
 SYSTEM_VM = \
 	tests/system/vms/test_launcher \

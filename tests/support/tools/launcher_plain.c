@@ -2,6 +2,8 @@
  * lasts, and nobody signs it. Everything else is the real thing.
  *
  *     launcher_plain UID-FIRST AGENT AGENT-ARGUMENT */
+#include "tests/support/tools/launcher_plain.h"
+
 #include "nodeagent/launcher/launcher.h"
 
 #include "lib/base/log.h"
@@ -49,7 +51,7 @@ int main(int argc, char **argv)
         .guests = {.qemu = "/usr/bin/qemu-system-x86_64",
                    .accelerator = ACCELERATOR_TCG,
                    .cpu_level = CPU_V3,
-                   .fence_ms = 3000},
+                   .fence_ms = PLAIN_FENCE_MS},
         .agent = {.network_fd = -1},
         .guest_count_max = 4,
         .memory_mib_max = 1024,

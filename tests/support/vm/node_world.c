@@ -502,6 +502,21 @@ enum status world_grant(struct world *world, uint64_t generation, uint64_t durat
                       ON_LOST_LEASE_STOP);
 }
 
+unsigned world_grant_shortly(struct world *world, uint64_t generation, enum on_lost_lease action)
+{
+    struct node *node = &world->node;
+
+    for (unsigned duration_ms = 500;; duration_ms *= 2) {
+        assert_true(duration_ms < NODE_PATIENCE_MS);
+        assert_ok(node_lease(node, NODE_REGISTRATION));
+        if (node_grant(node, &world->vm_id, generation, NODE_REGISTRATION, duration_ms, action) ==
+            STATUS_OK) {
+            return duration_ms;
+        }
+        assert_int_equal(node->refusal.code, REFUSAL_GRANT_EXPIRED);
+    }
+}
+
 void world_start_and_run(struct world *world)
 {
     world_start(world, 1);

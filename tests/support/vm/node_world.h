@@ -18,6 +18,8 @@
 #include <uv.h>
 
 enum { NODE_PATIENCE_MS = 30000, NODE_REGISTRATION = 7, NODE_INVENTORY_MAX = 4 };
+/* The limit for what the launcher must do immediately, with room for a busy machine. */
+enum { NODE_AT_ONCE_MS = 3000 };
 /* An emulated boot on a busy machine. */
 enum { GUEST_PATIENCE_MS = 180000 };
 
@@ -127,6 +129,9 @@ int world_close(void **state);
 void world_start(struct world *world, uint64_t generation);
 /* Renews the lease, then grants; the policy says stop. */
 enum status world_grant(struct world *world, uint64_t generation, uint64_t duration_ms);
+/* Gives a short grant, and returns its duration. A grant that has expired on its way is refused and
+ * changes nothing, so a busy machine gets a longer one. */
+unsigned world_grant_shortly(struct world *world, uint64_t generation, enum on_lost_lease action);
 /* Started at generation 1, granted for long, running. */
 void world_start_and_run(struct world *world);
 

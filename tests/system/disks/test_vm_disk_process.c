@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SIZE = 1 << 20, SHORT_MS = 300, DISK_UID_FIRST = WORLD_UID_FIRST + 1024 };
+enum { SIZE = 1 << 20, POLL_MS = 300, DISK_UID_FIRST = WORLD_UID_FIRST + 1024 };
 
 static const struct disk_state untaken;
 static const struct digest other_vm = {{0xbb}};
@@ -77,19 +77,6 @@ static pid_t start(struct world *world)
     return pid;
 }
 
-/* As short a grant as this machine gets to the launcher in time. */
-static void grant_shortly(struct world *world, enum on_lost_lease action)
-{
-    for (uint64_t duration_ms = SHORT_MS;; duration_ms *= 2) {
-        assert_true(duration_ms < NODE_PATIENCE_MS);
-        assert_ok(node_lease(&world->node, NODE_REGISTRATION));
-        if (node_grant(&world->node, &world->vm_id, 1, NODE_REGISTRATION, duration_ms, action) ==
-            STATUS_OK) {
-            return;
-        }
-    }
-}
-
 static void expect_state(struct world *world, pid_t pid, const char *states)
 {
     process_wait_state(&world->loop, pid, states, NODE_PATIENCE_MS);
@@ -134,7 +121,7 @@ TEST(a_store_stops_with_its_grant_and_goes_on_with_the_next)
     struct world *world = *state;
     const pid_t pid = start(world);
 
-    grant_shortly(world, ON_LOST_LEASE_PAUSE);
+    (void)world_grant_shortly(world, 1, ON_LOST_LEASE_PAUSE);
     expect_state(world, pid, "T");
     disk_client_ask(store.client, DISK_REQUEST_NOTE, test_store_on_answer, &store);
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
@@ -146,7 +133,7 @@ TEST(a_store_that_was_stopped_is_killed_with_its_qemu_and_answers_nothing)
     struct world *world = *state;
     const pid_t pid = start(world);
 
-    grant_shortly(world, ON_LOST_LEASE_PAUSE);
+    (void)world_grant_shortly(world, 1, ON_LOST_LEASE_PAUSE);
     expect_state(world, pid, "T");
     disk_client_ask(store.client, DISK_REQUEST_RELEASE, test_store_on_answer, &store);
     assert_ok(node_ask(&world->node, LAUNCHER_DESTROY, &world->vm_id));
@@ -160,7 +147,7 @@ TEST(the_fence_kills_both)
     struct world *world = *state;
     const pid_t pid = start(world);
 
-    grant_shortly(world, ON_LOST_LEASE_STOP);
+    (void)world_grant_shortly(world, 1, ON_LOST_LEASE_STOP);
     node_expect_gone(&world->node);
     expect_state(world, pid, "-");
 }
@@ -251,9 +238,9 @@ TEST(ovmf_finds_its_variables_at_the_store_and_writes_them_there)
     sequence = store.state.sequence;
     /* It has no disk, so nothing else writes. */
     assert_ok(node_vm_run(&world->vm, NULL));
-    for (unsigned waited_ms = 0; store.state.sequence == sequence; waited_ms += SHORT_MS) {
+    for (unsigned waited_ms = 0; store.state.sequence == sequence; waited_ms += POLL_MS) {
         assert_true(waited_ms < GUEST_PATIENCE_MS);
-        loop_run_for(&world->loop, SHORT_MS);
+        loop_run_for(&world->loop, POLL_MS);
         assert_ok(test_store_note(&store));
     }
 }

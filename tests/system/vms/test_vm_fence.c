@@ -1,4 +1,5 @@
 /* Grants, fences and deaths on a real launcher and real QEMU. */
+#include "tests/support/tools/launcher_plain.h"
 #include "tests/support/vm/node_world.h"
 
 #include <fcntl.h>
@@ -15,35 +16,16 @@ TESTS_HAVE(.before_all = world_group_open, .after_all = world_group_close,
 
 /* --- fences --- */
 
-enum { FENCE_MS = 3000 }; /* This is what launcher_plain.c sets. */
-
-/* Shortens the VM's time by a newer generation, and returns the duration. A grant that has expired
- * on its way is refused and changes nothing, so a busy machine gets a longer one. */
-static unsigned grant_shortly(struct world *world, enum on_lost_lease action)
-{
-    struct node *node = &world->node;
-
-    for (unsigned duration_ms = 500;; duration_ms *= 2) {
-        assert_true(duration_ms < NODE_PATIENCE_MS);
-        assert_ok(node_lease(node, NODE_REGISTRATION));
-        if (node_grant(node, &world->vm_id, 2, NODE_REGISTRATION, duration_ms, action) ==
-            STATUS_OK) {
-            return duration_ms;
-        }
-        assert_int_equal(node->refusal.code, REFUSAL_GRANT_EXPIRED);
-    }
-}
-
 TEST(a_vm_whose_grant_expires_is_stopped_and_then_killed)
 {
     struct world *world = *state;
     unsigned duration_ms;
 
     world_start_and_run(world);
-    duration_ms = grant_shortly(world, ON_LOST_LEASE_STOP);
+    duration_ms = world_grant_shortly(world, 2, ON_LOST_LEASE_STOP);
     process_wait_state(&world->loop, world->vm.qemu, "T", duration_ms + 2500);
     node_expect_state(&world->node, GUEST_STOPPED);
-    process_wait_state(&world->loop, world->vm.qemu, "-Z", FENCE_MS + 3000);
+    process_wait_state(&world->loop, world->vm.qemu, "-Z", PLAIN_FENCE_MS + 3000);
     node_expect_gone(&world->node);
     assert_true(world->node.last_notice.was_killed);
 }
@@ -55,7 +37,7 @@ TEST(neither_a_stopped_agent_nor_a_stopped_qemu_holds_up_the_fence)
     unsigned patience_ms;
 
     world_start_and_run(world);
-    patience_ms = grant_shortly(world, ON_LOST_LEASE_STOP) + FENCE_MS + 3000;
+    patience_ms = world_grant_shortly(world, 2, ON_LOST_LEASE_STOP) + PLAIN_FENCE_MS + 3000;
     assert_int_equal(kill(stub, SIGSTOP), 0);
     assert_int_equal(kill(world->vm.qemu, SIGSTOP), 0);
     /* The test, being the agent, does not run its loop either. */
@@ -75,7 +57,7 @@ TEST(a_renewed_grant_lets_a_stopped_vm_go_on)
 
     world_start_and_run(world);
     count = node_vm_wait_count(&world->vm, 1);
-    (void)grant_shortly(world, ON_LOST_LEASE_STOP);
+    (void)world_grant_shortly(world, 2, ON_LOST_LEASE_STOP);
     process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
     (void)node_vm_wait_count(&world->vm, count);
@@ -90,9 +72,9 @@ TEST(a_vm_whose_policy_says_pause_waits_for_the_lease_and_goes_on_with_it)
 
     world_start_and_run(world);
     count = node_vm_wait_count(&world->vm, 1);
-    duration_ms = grant_shortly(world, ON_LOST_LEASE_PAUSE);
+    duration_ms = world_grant_shortly(world, 2, ON_LOST_LEASE_PAUSE);
     process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
-    loop_run_for(&world->loop, FENCE_MS + 800);
+    loop_run_for(&world->loop, PLAIN_FENCE_MS + 800);
     assert_int_equal(process_state(world->vm.qemu), 'T');
     /* No new grant: the renewal of the lease is enough, again and again. */
     for (unsigned in_time = 0, attempts = 0; in_time < 4; attempts++) {
@@ -138,7 +120,7 @@ TEST(a_settled_guest_that_is_resumed_is_stopped)
     assert_ok(node_ask(&world->node, LAUNCHER_SETTLE, &world->vm_id));
     assert_string_equal(node_vm_state(&world->vm), "paused");
     qmp_execute(vm_qmp(world->vm.vm), "cont", NULL, -1, 5000, NULL, NULL);
-    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
+    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_AT_ONCE_MS);
     assert_refused(world_grant(world, 1, WORLD_LONG_MS), world->node.refusal, REFUSAL_GENERATION);
     assert_ok(world_grant(world, 2, WORLD_LONG_MS));
     process_wait_state(&world->loop, world->vm.qemu, "SR", NODE_PATIENCE_MS);

@@ -21,8 +21,8 @@ TEST(a_guest_that_is_let_run_without_a_grant_is_stopped_at_once)
     world_start(world, 1);
     /* An agent that was taken over does not ask. */
     (void)node_vm_run(&world->vm, NULL);
+    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_AT_ONCE_MS);
     node_expect_state(&world->node, GUEST_FROZEN);
-    process_wait_state(&world->loop, world->vm.qemu, "T", NODE_PATIENCE_MS);
     loop_run_for(&world->loop, 300);
     assert_int_equal(process_state(world->vm.qemu), 'T');
     /* The coordinator's word lets it go on. */

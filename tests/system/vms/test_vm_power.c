@@ -229,7 +229,7 @@ TEST(a_launcher_that_ends_gives_no_guest_more_time_than_its_grant)
     struct world *world = *state;
 
     world_run_guest(world, &deaf);
-    assert_ok(world_grant(world, 2, 1500));
+    (void)world_grant_shortly(world, 2, ON_LOST_LEASE_STOP);
     assert_int_equal(kill(world->node.launcher, SIGTERM), 0);
     process_wait_state(&world->loop, world->node.launcher, "Z", NODE_PATIENCE_MS);
     assert_int_equal(process_state(world->vm.qemu), 0);
