@@ -9,6 +9,14 @@
         msg: No host is in tccp_members, tccp_nodes or another group of TCCP. Name your inventory with `-i FILE`.
       when: groups | select('match', 'tccp_') | map('extract', groups) | flatten | length == 0
 
+    - name: Warn about members that have another role
+      ansible.builtin.debug:
+        msg: "WARNING: a member must not be in tccp_nodes or tccp_backup: {{ both | join(', ') }}."
+      when: both | length > 0
+      vars:
+        others: "{{ groups.tccp_nodes | default([]) + groups.tccp_backup | default([]) }}"
+        both: "{{ groups.tccp_members | default([]) | intersect(others) | sort }}"
+
     - name: Warn about unknown variables
       ansible.builtin.debug:
         msg: "WARNING: unknown variables are ignored: {{ unknown | join(', ') }}. See roles/tccp/defaults/main.yml."

@@ -73,4 +73,11 @@ END
     printf '%s\n' '[tccp_nodes]' 'n1 tccp_vm_memory_mb=1 tccp_uid=744' >inventory
     run -0 ansible-playbook -i inventory "$TOP_SRCDIR/ansible/check_inventory.yml" </dev/null
     [[ $output == *"are ignored: tccp_vm_memory_mb. See"* ]]
+    [[ $output != *"a member must not"* ]]
+}
+
+@test "a member that is also a node, or keeps the backups, gets a warning" {
+    printf '%s\n' '[tccp_members]' tc1 tc2 tc3 '[tccp_nodes]' tc1 n1 '[tccp_backup]' tc3 >inventory
+    run -0 ansible-playbook -i inventory "$TOP_SRCDIR/ansible/check_inventory.yml" </dev/null
+    [[ $output == *"a member must not be in tccp_nodes or tccp_backup: tc1, tc3."* ]]
 }
