@@ -5,6 +5,7 @@
  * If a test here fails, restore the old value and put the new constant at the end of its list. Add
  * new constants here when they are released. test_level.c covers the replicated state.
  */
+#include "appliance/init/drive_mark.h"
 #include "lib/appliance/drive.h"
 #include "lib/base/refusal.h"
 #include "lib/base/status.h"
@@ -15,9 +16,17 @@
 #include "lib/health/host_trait.h"
 #include "lib/health/property.h"
 #include "lib/health/verdict.h"
+#include "lib/owners/owner_table.h"
+#include "lib/protocol/audit/audit_fact.h"
 #include "lib/protocol/console/console_frame.h"
 #include "lib/protocol/console/console_message.h"
+#include "lib/protocol/console/vm_usage.h"
+#include "lib/protocol/disk/backup_description.h"
+#include "lib/protocol/disk/copy_area.h"
+#include "lib/protocol/disk/drive_condition.h"
 #include "lib/protocol/disk/storage_role.h"
+#include "lib/protocol/disk/stored_copy.h"
+#include "lib/protocol/types/guest_format.h"
 #include "lib/protocol/types/guest_platform.h"
 #include "nodeagent/disk/disk_control.h"
 #include "nodeagent/health/monitor_message.h"
@@ -25,6 +34,7 @@
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/launcher/message.h"
 #include "nodeagent/net/port_message.h"
+#include "nodeagent/pool/pool_message.h"
 #include "tcd/core/records.h"
 #include "tcd/state/state_anchor.h"
 #include "tests/support/base/test.h"
@@ -69,6 +79,7 @@ TEST(the_launcher_protocol_keeps_its_numbers)
     assert_int_equal(START_FLAG_VERSION, 16);
     assert_int_equal(START_FLAG_TOKEN_PORT, 32);
     assert_int_equal(START_FLAG_TPM, 64);
+    assert_int_equal(START_FLAG_CPU, 128);
 }
 
 TEST(the_helper_protocols_keep_their_numbers)
@@ -79,7 +90,8 @@ TEST(the_helper_protocols_keep_their_numbers)
         DISK_REQUEST_ADD, DISK_REQUEST_SEND, DISK_REQUEST_RECEIVE, DISK_REQUEST_LIST,
         DISK_REQUEST_DROP, DISK_REQUEST_CUT_ALL, DISK_REQUEST_TPM, DISK_REQUEST_MEMORY_RESERVE,
         DISK_REQUEST_MEMORY_SAVE, DISK_REQUEST_MEMORY_WATCH, DISK_REQUEST_MEMORY_SEAL,
-        DISK_REQUEST_MEMORY_FIND, DISK_REQUEST_MEMORY_LOAD, DISK_REQUEST_MEMORY_DROP);
+        DISK_REQUEST_MEMORY_FIND, DISK_REQUEST_MEMORY_LOAD, DISK_REQUEST_MEMORY_DROP,
+        DISK_REQUEST_RUN_EPHEMERAL, DISK_REQUEST_MARK);
     assert_numbered_from(0, DISK_COPY_NONE, DISK_COPY_UNDER_WAY, DISK_COPY_IN_STEP,
                          DISK_COPY_FAILED, DISK_COPY_ARRIVED);
     assert_numbered_from(1, MONITOR_SETUP, MONITOR_SCAN, MONITOR_REGISTERS);
@@ -88,7 +100,22 @@ TEST(the_helper_protocols_keep_their_numbers)
     assert_numbered_from(1, PORT_HELLO, PORT_TAPS, PORT_REFUSED, PORT_STATUS);
     assert_int_equal(FETCH_WHOLE, 0);
     assert_int_equal(FETCH_FAILED, 1);
-    assert_int_equal(FETCH_OTHER_SIZE, 3);
+    assert_numbered_from(3, FETCH_OTHER_SIZE, FETCH_UNAVAILABLE, FETCH_DENIED);
+}
+
+TEST(the_pool_protocol_keeps_its_numbers)
+{
+    assert_numbered_from(
+        1, POOL_REQUEST_READ, POOL_REQUEST_WRITE, POOL_REQUEST_DISCARD, POOL_REQUEST_FIND,
+        POOL_REQUEST_LOCK, POOL_REQUEST_UNLOCK, POOL_REQUEST_SNAPSHOT, POOL_REQUEST_CONNECT,
+        POOL_REQUEST_SEAL, POOL_REQUEST_CREATE, POOL_REQUEST_OPEN, POOL_REQUEST_INSPECT,
+        POOL_REQUEST_CLOSE, POOL_REQUEST_MEASURE, POOL_REQUEST_SNAPSHOTS, POOL_REQUEST_FORGET,
+        POOL_REQUEST_ROLL_BACK, POOL_REQUEST_COPY, POOL_REQUEST_RENAME, POOL_REQUEST_REMOVE,
+        POOL_REQUEST_LIST, POOL_REQUEST_GET, POOL_REQUEST_PUT, POOL_REQUEST_DELETE,
+        POOL_REQUEST_SPACE);
+    assert_numbered_from(0, POOL_LOCK_IF_FREE, POOL_LOCK_FENCE_IF_SILENT, POOL_LOCK_FENCE);
+    assert_numbered_from(3, POOL_SOCKET_FD, POOL_MEMORY_FD);
+    assert_numbered_from(128, POOL_SLOT_CALL, POOL_SLOT_SNAPSHOT);
 }
 
 TEST(disk_files_and_disk_transfers_keep_their_numbers)
@@ -96,7 +123,9 @@ TEST(disk_files_and_disk_transfers_keep_their_numbers)
     assert_numbered_from(0, STORE_FILE_DATA, STORE_FILE_LEAVES, STORE_FILE_TREE, STORE_FILE_LOG);
     assert_numbered_from(1, STORE_RECORD_MARK, STORE_RECORD_WRITE, STORE_RECORD_DISCARD);
     assert_numbered_from(1, DISK_FRAME_DATA, DISK_FRAME_SYNC, DISK_FRAME_WHOLE, DISK_FRAME_SYNCED,
-                         DISK_FRAME_ARRIVED, DISK_FRAME_NO_ROOM);
+                         DISK_FRAME_ARRIVED, DISK_FRAME_NO_ROOM, DISK_FRAME_STATE);
+    assert_numbered_from(0, COPY_AREA_LIVE, COPY_AREA_DELETED, COPY_AREA_SET_ASIDE);
+    assert_int_equal(STORED_COPY_KEYS_FILE, 4);
 }
 
 TEST(the_console_protocol_keeps_its_numbers)
@@ -107,7 +136,10 @@ TEST(the_console_protocol_keeps_its_numbers)
                          CONSOLE_ABSENT, CONSOLE_REFUSED);
     assert_numbered_from(1, CONSOLE_PROOF, CONSOLE_ATTACH, CONSOLE_OUTPUT, CONSOLE_INPUT,
                          CONSOLE_TYPED, CONSOLE_CAUGHT_UP, CONSOLE_ENDED, CONSOLE_PIECE,
-                         CONSOLE_LAST_PIECE);
+                         CONSOLE_LAST_PIECE, CONSOLE_QUERY, CONSOLE_ANSWER);
+    assert_numbered_from(0, QUERY_NONE, QUERY_USAGE, QUERY_SCREENSHOT);
+    assert_numbered_from(0, USAGE_CPU_MS, USAGE_DISK_READ, USAGE_DISK_WRITTEN,
+                         USAGE_NETWORK_RECEIVED, USAGE_NETWORK_SENT);
 }
 
 TEST(certificates_and_health_records_keep_their_numbers)
@@ -126,6 +158,9 @@ TEST(the_records_of_a_closed_host_keep_their_places)
     assert_numbered_from(0, DRIVE_RECORD_SLOTS, DRIVE_RECORD_CONFIG, DRIVE_RECORD_LABEL,
                          DRIVE_RECORD_SEED, DRIVE_RECORD_TRIAL);
     assert_numbered_from(0, ANCHORED_MEMBER, ANCHORED_RECOVERY);
+    assert_numbered_from(0, DRIVE_SINGLE, DRIVE_ALONE, DRIVE_PAIRED, DRIVE_SPARE);
+    assert_int_equal(DRIVE_MIRROR_OFFSET, 352 * DRIVE_MIB);
+    assert_int_equal(DRIVE_SLOT_OPTION, 0x7cc0);
 }
 
 TEST(storage_and_suspension_keep_their_numbers)
@@ -135,6 +170,32 @@ TEST(storage_and_suspension_keep_their_numbers)
     assert_numbered_from(0, SUSPENSION_NONE, SUSPENSION_REQUESTED, SUSPENSION_SAVED,
                          SUSPENSION_DISCARDED);
     assert_numbered_from(0, WAKE_ON_REQUEST, WAKE_WHEN_PLACED, WAKE_AFTER_SHUTDOWN);
+    assert_numbered_from(0, DOUBT_NONE, DOUBT_FOUND_MEMORY, DOUBT_LAST_RUN);
+    assert_numbered_from(0, DRIVE_WORKS, DRIVE_DEGRADED, DRIVE_FAILED);
+}
+
+TEST(vm_formats_keep_their_numbers_and_their_options)
+{
+    assert_numbered_from(1, GUEST_VERSION_FIRST, GUEST_VERSION_SETUP, GUEST_VERSION_DISPLAY,
+                         GUEST_VERSION_INTEGRITY);
+    assert_int_equal(MACHINE_VTPM, 1);
+    assert_int_equal(MACHINE_WATCHDOG, 2);
+    assert_int_equal(guest_format_options(GUEST_VERSION_SETUP), 0);
+    assert_int_equal(guest_format_options(GUEST_VERSION_DISPLAY), MACHINE_VTPM);
+    assert_int_equal(guest_format_options(GUEST_VERSION_INTEGRITY),
+                     MACHINE_VTPM | MACHINE_WATCHDOG);
+}
+
+TEST(owner_lists_backups_and_recoveries_keep_their_numbers)
+{
+    assert_numbered_from(0, OWNER_NONE, OWNER_VIEWER, OWNER_POWER, OWNER_ADMIN);
+    assert_int_equal(BACKUP_IS_RESCUE, 1);
+    assert_int_equal(BACKUP_LACKS_BOOT_DISK, 2);
+    assert_int_equal(BACKUP_LACKS_VTPM, 4);
+    assert_int_equal(BACKUP_LACKS_KERNEL_PROFILE, 8);
+    assert_numbered_from(0, FACT_MANIFEST, FACT_NODE_REVOKED, FACT_USER_REMOVED, FACT_USER_ADDED,
+                         FACT_OWNERS, FACT_VM_HELD, FACT_FIREWALL, FACT_POLICY, FACT_VM_DELETED,
+                         FACT_NODE_CORDONED, FACT_NODE_ADMITTED, FACT_VM_RELEASED, FACT_MANUAL);
 }
 
 /* Refusals are sent by name, and the agent rejects a message with a name that it does not know. */
@@ -164,7 +225,8 @@ TEST(refusals_keep_their_names)
         "share-damaged", "too-few-shares", "request-not-fresh", "quorum-loss", "stranded-disks",
         "displaced-customers", "storage-unavailable", "disk-unreachable", "image-store",
         "audit-altered", "audit-fork", "audit-rollback", "audit-gap", "policy-change",
-        "policy-outdated", "not-closed",
+        "policy-outdated", "not-closed", "members-full", "backup-part", "owners-outdated",
+        "disk-may-exist",
     };
     /* clang-format on */
 
