@@ -27,6 +27,9 @@ static bool fits_version(const struct registry *registry, const struct placement
 
 unsigned launch_version_of_level(uint32_t level)
 {
+    if (level >= LEVEL_FIFTH_FORMAT) {
+        return GUEST_VERSION_FIFTH;
+    }
     if (level >= LEVEL_INTEGRITY) {
         return GUEST_VERSION_INTEGRITY;
     }

@@ -13,8 +13,9 @@ enum {
     GUEST_VERSION_SETUP = 2,
     GUEST_VERSION_DISPLAY = 3,
     GUEST_VERSION_INTEGRITY = 4,
+    GUEST_VERSION_FIFTH = 5, /* No release knows it, so new features belong here. */
 };
-enum { GUEST_VERSION_LATEST = GUEST_VERSION_INTEGRITY };
+enum { GUEST_VERSION_LATEST = GUEST_VERSION_FIFTH };
 
 /* The value is the first format with that feature. */
 enum guest_feature {

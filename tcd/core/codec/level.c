@@ -338,6 +338,15 @@ static uint32_t traits_named(const ProtobufCMessage *message)
     return 0;
 }
 
+/* Formats 2 and 3 came with new fields, which have levels of their own. */
+static uint32_t level_of_format(uint32_t version)
+{
+    if (version >= GUEST_VERSION_FIFTH) {
+        return LEVEL_FIFTH_FORMAT;
+    }
+    return version >= GUEST_VERSION_INTEGRITY ? LEVEL_INTEGRITY : LEVEL_FIRST;
+}
+
 /* Of values beyond a limit that has widened. */
 static uint32_t limits_level(const ProtobufCMessage *message)
 {
@@ -346,9 +355,8 @@ static uint32_t limits_level(const ProtobufCMessage *message)
     if (traits_named(message) >> TRAIT_HOST_PROFILE & 1) {
         return LEVEL_HOST_PROFILE;
     }
-    if (message->descriptor == &tccp__log__guest_traits__descriptor &&
-        ((const Tccp__Log__GuestTraits *)message)->guest_version >= GUEST_VERSION_INTEGRITY) {
-        return LEVEL_INTEGRITY;
+    if (message->descriptor == &tccp__log__guest_traits__descriptor) {
+        return level_of_format(((const Tccp__Log__GuestTraits *)message)->guest_version);
     }
     if (message->descriptor == &tccp__log__vm_policy__descriptor) {
         return level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms);

@@ -271,7 +271,7 @@ TEST(the_port_helper_gets_little_and_is_started_again_with_the_same_socket)
     stub = process_child_named(node->launcher, "agent_stub");
     assert_true(process_file_has(stub, "environ", "TCCP_PORT_FD=5"));
     assert_true(process_file_has(stub, "environ", "TCCP_NETWORKS=lan dmz "));
-    assert_true(process_file_has(stub, "environ", "TCCP_GUEST_VERSION=4"));
+    assert_true(process_file_has(stub, "environ", "TCCP_GUEST_VERSION=5"));
     assert_true(process_file_has(stub, "environ", "TCCP_CPU_LEVEL=3"));
     assert_true(process_file_has(stub, "environ", "TCCP_FIRMWARES=7"));
     (void)snprintf(text, sizeof text,

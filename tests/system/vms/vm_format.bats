@@ -63,7 +63,7 @@ echo "class $(cat /sys/bus/pci/devices/0000:00:02.0/class) cx16 $(grep -cw cx16 
 echo "uuid $(cat /sys/class/dmi/id/product_uuid)"
 END
     customer vm launch image --name web --user-data user-data --wait
-    vm_has web '.guest_version == 4'
+    vm_has web '.guest_version == 5'
     eventually 120 n1 -- has_printed web '^uuid [0-9a-f-]\{36\}'
     grep -q '^class 0x030000 cx16 0' web.log
     id=$(customer vm get web -o json | jq -r .vm)

@@ -283,6 +283,28 @@ TEST(a_new_vm_gets_the_highest_version_that_all_parties_know)
     assert_int_equal(version_launched(GUEST_VERSION_LATEST + 1), GUEST_VERSION_LATEST);
 }
 
+TEST(a_client_of_release_0_4_gets_version_4)
+{
+    node_runs(0, GUEST_VERSION_LATEST);
+    assert_int_equal(version_launched(GUEST_VERSION_INTEGRITY), GUEST_VERSION_INTEGRITY);
+}
+
+TEST(a_node_of_release_0_4_gets_version_4)
+{
+    node_runs(0, GUEST_VERSION_INTEGRITY);
+    assert_int_equal(version_launched(GUEST_VERSION_LATEST), GUEST_VERSION_INTEGRITY);
+}
+
+TEST(version_5_waits_until_no_member_is_of_release_0_4)
+{
+    Tccp__Log__GuestTraits traits = TCCP__LOG__GUEST_TRAITS__INIT;
+
+    traits.guest_version = GUEST_VERSION_FIFTH;
+    assert_int_equal(message_level(&traits.base), LEVEL_FIFTH_FORMAT);
+    restart_at_level(LEVEL_FIFTH_FORMAT - 1);
+    assert_int_equal(version_launched(GUEST_VERSION_LATEST), GUEST_VERSION_INTEGRITY);
+}
+
 TEST(a_client_of_release_0_3_gets_version_3)
 {
     node_runs(0, GUEST_VERSION_LATEST);
