@@ -95,9 +95,17 @@ bool record_move(struct vm_record *record, enum record_step step)
     if (to == 0) {
         return false;
     }
+    record->was_running = record->state == RECORD_RUNNING;
     record->state = (enum record_state)(to - 1);
     record->is_whole |= step == RECORD_RESUMED || step == RECORD_COMPLETED;
     return true;
+}
+
+bool record_guest_runs(const struct vm_record *record)
+{
+    return record->state == RECORD_RUNNING ||
+           (record->state == RECORD_GRANTING && record->was_running &&
+            record->applying_generation == record->granted_generation);
 }
 
 bool record_end(struct vm_record *record, enum record_outcome outcome, const char *format, ...)

@@ -77,6 +77,7 @@ struct vm_record {
     uint64_t granted_generation;  /* of the last grant under which the guest was let run */
     uint64_t paused_generation;   /* at which the coordinator last had the guest frozen */
     bool is_whole; /* its guest ran here, or all of its state came: there is something to lose */
+    bool was_running;   /* before its last step */
     bool was_shut_down; /* QEMU said that the guest asked for its end */
     enum record_outcome outcome;
     char detail[RECORD_DETAIL_SIZE];
@@ -88,6 +89,9 @@ struct vm_record record_adopted(const struct digest *vm, uint64_t generation);
 
 /* False, and nothing happens, where the step is not one of that state's. */
 bool record_move(struct vm_record *record, enum record_step step);
+/* True in RECORD_RUNNING, and while a running guest's grant is applied again. The coordinator
+ * repeats that grant on each new connection, and the guest runs on meanwhile. */
+bool record_guest_runs(const struct vm_record *record);
 /* RECORD_END with an outcome. The first one counts. */
 PRINTF_LIKE(3, 4)
 bool record_end(struct vm_record *record, enum record_outcome outcome, const char *format, ...);

@@ -88,7 +88,7 @@ static void excuse_send(const struct health_service *service, const struct healt
 static bool runs_at(const struct checked_vm *vm, uint64_t generation)
 {
     return vm->qemu->is_ready && generation == vm->record->generation &&
-           (vm->record->state == RECORD_RUNNING || vm->record->state == RECORD_LEAVING);
+           (record_guest_runs(vm->record) || vm->record->state == RECORD_LEAVING);
 }
 
 /* --- checks --- */
@@ -138,7 +138,7 @@ static bool may_stop(void *argument)
 {
     const struct health_checker *checker = argument;
 
-    return checker->vm.record->state == RECORD_RUNNING;
+    return record_guest_runs(checker->vm.record);
 }
 
 static enum status probe_open(struct health_checker *checker)

@@ -27,7 +27,7 @@ static void on_screen(void *argument, struct view png, const char *error)
 static bool guest_runs(const struct vm_entry *entry)
 {
     return entry->qemu.is_ready &&
-           (entry->record.state == RECORD_RUNNING || entry->record.state == RECORD_LEAVING);
+           (record_guest_runs(&entry->record) || entry->record.state == RECORD_LEAVING);
 }
 
 static bool on_query(void *argument, enum console_query query)

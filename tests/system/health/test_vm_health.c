@@ -102,6 +102,27 @@ TEST(an_order_that_cannot_be_served_is_answered_with_why)
                         "not-running");
 }
 
+/* A new leader sends the grant and an order at the same time. */
+TEST(a_running_guest_is_checked_while_its_grant_is_repeated)
+{
+    struct health_world *health = *state;
+    struct vm_record *record = &health->record;
+
+    (void)run_with_monitor(health);
+    record->applying_generation = record->granted_generation = 1;
+    assert_true(record_move(record, RECORD_GRANTED));
+    assert_finds(health, PROPERTY_STARTUP, "");
+    assert_finds(health, PROPERTY_RUNTIME, "no-profile");
+
+    /* Under a newer grant, or after a pause, the guest may have stood still. */
+    record->applying_generation = 2;
+    assert_finds(health, PROPERTY_STARTUP, "not-running");
+    record->applying_generation = 1;
+    assert_true(record_move(record, RECORD_PAUSED));
+    assert_true(record_move(record, RECORD_GRANTED));
+    assert_finds(health, PROPERTY_STARTUP, "not-running");
+}
+
 TEST(orders_share_a_look_and_one_that_comes_again_gets_none)
 {
     struct health_world *health = *state;
