@@ -270,6 +270,9 @@ WARN_UNUSED enum status replica_step_down(struct replica *replica, uint64_t raft
 
 /* Leads, and takes proposals and reads. */
 bool replica_is_leader(const struct replica *replica);
+/* Inside machine.apply: this process has proposed the command, whether or not it still leads. That
+ * is true on at most one member, and never when a log is replayed after a restart. */
+bool replica_applies_own_proposal(const struct replica *replica);
 uint64_t replica_term(const struct replica *replica);
 /* Raft id of the leader as far as known here; 0 while nobody leads. */
 uint64_t replica_leader(const struct replica *replica);

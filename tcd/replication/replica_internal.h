@@ -102,6 +102,7 @@ struct replica {
     unsigned handles_open;
     bool is_started, raft_is_closed, is_closing;
     bool is_applying; /* inside libraft, which takes no other order then */
+    bool applies_own; /* This process has proposed the entry that it is applying. */
     void (*on_closed)(void *argument);
     void *on_closed_argument;
 

@@ -12,13 +12,20 @@ enum {
     SNAPSHOT_FORMAT = 1,
 };
 
+static bool entry_was_proposed_here(const struct replica *replica,
+                                    const struct entry_header *header)
+{
+    return header->raft_id == replica->config.raft_id &&
+           header->incarnation == replica->incarnation;
+}
+
 static bool entry_is_ours(const struct replica *replica, const struct entry_header *header)
 {
     const struct round *round = &replica->round;
 
-    return round->kind == ROUND_BATCH && header->raft_id == replica->config.raft_id &&
-           header->incarnation == replica->incarnation && header->number == round->number &&
-           replica_leads_in(replica, round->term) && replica_is_awake(replica);
+    return round->kind == ROUND_BATCH && entry_was_proposed_here(replica, header) &&
+           header->number == round->number && replica_leads_in(replica, round->term) &&
+           replica_is_awake(replica);
 }
 
 static void position_check(struct replica *replica, uint64_t revision, const struct digest *digest)
@@ -66,12 +73,18 @@ static void entry_apply(struct replica *replica, struct view entry)
         own = replica->round.proposals.first;
     }
     replica->is_applying = true;
+    replica->applies_own = entry_was_proposed_here(replica, &header);
     for (uint32_t i = 0; i < header.count; i++) {
         machine->apply(machine->context, entry_read_command(&commands), own ? own->slot : NULL);
         own = own ? own->next : NULL;
     }
-    replica->is_applying = false;
+    replica->is_applying = replica->applies_own = false;
     snapshot_when_due(replica, entry.size);
+}
+
+bool replica_applies_own_proposal(const struct replica *replica)
+{
+    return replica->applies_own;
 }
 
 void replica_apply_postponed(struct replica *replica)

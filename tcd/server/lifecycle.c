@@ -288,10 +288,11 @@ static void seal_anew(struct tcd *tcd, struct in_force *in_force)
 static void on_applied(void *argument, const struct command *command, const struct outcome *outcome)
 {
     struct tcd *tcd = argument;
+    const struct replica *replica = tcd->consensus.replica;
 
     audit_log_applied(&tcd->audit, command, outcome);
     activity_applied(tcd->activity, tcd_registry(tcd), command, outcome,
-                     consensus_leads(&tcd->consensus), time_boot_ms());
+                     replica && replica_applies_own_proposal(replica), time_boot_ms());
     leases_applied(tcd->leases, tcd_registry(tcd), command, outcome, time_boot_ms());
     if (command->kind == COMMAND_REFERENCE_CHUNK && outcome->verdict == REFUSAL_NONE) {
         references_follow(tcd);

@@ -135,10 +135,10 @@ static struct cluster_event *event_append(struct activity *activity)
 }
 
 void activity_applied(struct activity *activity, const struct registry *registry,
-                      const struct command *command, const struct outcome *outcome, bool leads,
+                      const struct command *command, const struct outcome *outcome, bool is_own,
                       uint64_t now_ms)
 {
-    const bool counts = leads && outcome->verdict == REFUSAL_NONE;
+    const bool counts = is_own && outcome->verdict == REFUSAL_NONE;
 
     if (counts) {
         count_items(activity->measures.values, command, outcome);

@@ -6,8 +6,8 @@
  * - Every member derives the same events, and numbers them by their entries in the audit log. A
  *   reader can therefore continue on another member without losing or repeating one.
  * - A reader whose position is no longer remembered is told of the gap.
- * - Only the leader counts. The sum over all members has each command at most once, even after a
- *   member has replayed its log.
+ * - Only the member that has proposed a command counts it, even if it no longer leads. The sum over
+ *   all members has each command at most once, even after a member has replayed its log.
  */
 #ifndef TCCP_TCD_ACTIVITY_H
 #define TCCP_TCD_ACTIVITY_H
@@ -21,9 +21,9 @@ struct activity;
 WARN_UNUSED enum status activity_new(struct activity **ret_activity);
 void activity_free(struct activity *activity);
 
-/* After each command. `now_ms` is the time of any monotonic clock. */
+/* After each command. `is_own`: this process has proposed it. `now_ms`: of any monotonic clock. */
 void activity_applied(struct activity *activity, const struct registry *registry,
-                      const struct command *command, const struct outcome *outcome, bool leads,
+                      const struct command *command, const struct outcome *outcome, bool is_own,
                       uint64_t now_ms);
 /* The state was replaced by a snapshot, which holds no events. */
 void activity_restored(struct activity *activity, const struct registry *registry);

@@ -35,7 +35,7 @@ struct fixture {
     char folder[64], address[64];
     struct replica_config config;
     struct replica *replica;
-    uint64_t revision, applied_with_slot;
+    uint64_t revision, applied_with_slot, applied_own;
     struct digest digest;
     bool leads, is_closed, snapshot_fails, orders_from_apply;
     unsigned snapshots_held;
@@ -53,6 +53,7 @@ static inline void machine_apply(void *context, struct view command, void *slot)
 
     fixture->digest = sha256_two(digest_view(&fixture->digest), command);
     fixture->revision++;
+    fixture->applied_own += replica_applies_own_proposal(fixture->replica);
     if (answer) {
         answer->revision = fixture->revision;
         fixture->applied_with_slot++;

@@ -218,6 +218,7 @@ TEST(a_restart_brings_everything_back_and_acts_on_nothing)
     fixture_start(fixture, false);
     assert_true(loop_until(&fixture->loop, &fixture->leads, WAIT_MS));
     assert_int_equal(fixture->revision, 20);
+    assert_int_equal(fixture->applied_own, 20); /* The replay has added none. */
     assert_true(digest_equal(&fixture->digest, &digest));
     assert_int_equal(fixture->applied_with_slot, 0);
     fixture_free(fixture);

@@ -179,6 +179,32 @@ TEST(a_follower_acknowledges_an_entry_before_it_applies_the_one_before)
     pair_free(leader, follower);
 }
 
+/* The metrics rely on this: no member takes proposals at the moment at which it applies this. */
+TEST(a_command_that_is_committed_during_a_handover_belongs_to_its_proposer_alone)
+{
+    struct fixture *first = fixture_new(), *second = fixture_new();
+    struct answer proposed = {0}, handed_over = {0};
+    uint64_t last_index;
+
+    pair_start(first, second);
+    last_index = raft_last_index(&first->replica->raft);
+    assert_ok(replica_propose(first->replica, view_string("next"), NULL, on_answer, &proposed));
+    while (raft_last_index(&first->replica->raft) == last_index) {
+        (void)uv_run(&first->loop, UV_RUN_NOWAIT);
+    }
+    assert_int_equal(first->revision, 1);
+    assert_ok(replica_step_down(first->replica, 2, on_answer, &handed_over));
+    assert_true(loop_until(&first->loop, &second->leads, WAIT_MS));
+    for (unsigned waited_ms = 0; first->revision < 2; waited_ms += 10) {
+        assert_true(waited_ms < WAIT_MS);
+        loop_for(&first->loop, 10);
+    }
+    assert_int_equal(second->revision, 2);
+    assert_int_equal(first->applied_own, 2);
+    assert_int_equal(second->applied_own, 0);
+    pair_free(first, second);
+}
+
 /* --- configurations on a follower --- */
 
 TEST(a_member_that_caught_up_with_a_configuration_can_change_it_as_the_leader)
