@@ -6,6 +6,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_lease=30s
     perimeter_accelerator=tcg
     perimeter_exports=yes
@@ -33,6 +35,10 @@ setup() {
     load_support
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
     cd "$perimeter" || return
+}
+
+teardown() {
+    [ ! -e "${run:-}/hog1.pid" ] || sessions_end 5 hog1 hog2
 }
 
 # --- what is seen ---
@@ -106,20 +112,17 @@ in_guest() {
     eventually 60 n1 n2 -- is_typed "$1" "$2" "$(date +%s%N)"
 }
 
-# launch_sender NAME OPTION...: other tests run beside this one, and must not blur its intervals.
+# launch_sender NAME OPTION...: test_vm_health_covert.c has a sender under Linux. The responses need none.
 launch_sender() {
-    local demo=$TOP_BUILDDIR/guest/demo qemu
+    local qemu
 
-    if [ ! -d sender ]; then
-        outside "$TOP_SRCDIR/tests/guest/build-workloads" "$demo" >&2
-        perimeter_step customer image seal "$demo/disk.raw" --out sender --kernel "$demo/kernel" --memory 256M \
-            --vcpu 1 --initrd "$demo/initrd-workloads" --no-kernel-profile \
-            --append "$(cat "$demo/cmdline") rdinit=/workloads-init workload=send"
-    fi
-    customer vm launch sender --name "$1" --node n1 --attest-every 4s --wait "${@:2}"
-    # Other tests' load would blur its bursts. A thread, or an earlier case's QEMU, may end meanwhile.
+    [ -d sender ] || small_guest_seal sender sender
+    customer vm launch sender --name "$1" --node n1 --attest-every 1s --wait "${@:2}"
+    # Other tests' load would blur its bursts. Real-time priority is not allowed everywhere, and a thread, or an earlier
+    # case's QEMU, may end meanwhile.
     for qemu in $(perimeter_qemus n1); do
-        (cd "/proc/$qemu/task" && { echo -20 >../autogroup; renice -20 [0-9]*; }) >/dev/null 2>&1 || true
+        chrt --all-tasks --rr --pid 2 "$qemu" ||
+            (cd "/proc/$qemu/task" && { echo -20 >../autogroup; renice -20 [0-9]*; }) || true
     done
 }
 
@@ -338,19 +341,20 @@ agent_restart() {
 }
 
 @test "a VM that another load starves is moved" {
-    local hogs=()
+    local core name
 
-    only_with_all
-    customer vm launch image --name busy --node n1 --may-migrate --on-unhealthy cpu-availability=migrate:2 \
-        --attest-every 2s --cpu-share 60 --wait
-    taskset -a -p -c 0 "$(perimeter_qemus n1)" >/dev/null
-    for _ in 1 2 3; do
-        setsid timeout 120 taskset -c 0 sh -c 'while :; do :; done' 3>&- &
-        hogs+=($!)
+    small_guest_seal busy busy
+    # It gets only one verdict until it is starved, so other tests' load cannot move it before that.
+    customer vm launch busy --name busy --node n1 --may-migrate --on-unhealthy cpu-availability=migrate:3 \
+        --attest-every 24h --cpu-share 60 --wait
+    core=$(awk '$1 == "Cpus_allowed_list:" { print $2 + 0 }' /proc/self/status)
+    eventually 10 n1 -- taskset -a -p -c "$core" "$(perimeter_qemus n1)"
+    for name in hog1 hog2; do
+        process_start $name taskset -c "$core" sh -c 'while :; do :; done'
     done
-    run eventually 100 n1 -- vm_has busy '.last_migration_done == true'
-    kill "${hogs[@]}"
-    [ "$status" = 0 ]
+    customer vm attest busy --property cpu-availability --every 1s
+    eventually 100 n1 n2 -- vm_has busy '.last_migration_done == true'
+    customer vm attest busy --stop
     [[ $(customer vm health busy) == *"cpu-availability"*unhealthy*migrate*cpu-starved* ]]
     customer vm stop busy --force --wait
 }
@@ -378,7 +382,6 @@ agent_restart() {
 }
 
 @test "a covert sender is named to its owner, who is notified, and is then suspended" {
-    only_with_all
     launch_sender told --on-unhealthy cpu-covert-channel=notify --on-unhealthy cpu-covert-channel=suspend:2
     eventually 180 n1 -- vm_has told '.state == "paused" and .health_property == "cpu-covert-channel"'
     run -3 customer vm health told --healthy --out told.health
@@ -389,7 +392,6 @@ agent_restart() {
 }
 
 @test "a covert sender is moved, or terminated" {
-    only_with_all
     launch_sender moved --may-migrate --on-unhealthy cpu-covert-channel=migrate
     eventually 180 n1 n2 -- vm_has moved '.last_migration_done == true'
     [[ $(customer vm health moved) == *cpu-covert-channel*unhealthy*migrate*two-peaks* ]]
