@@ -8,6 +8,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     # Long enough for a migration in what is left of it; a renewal comes after a third.
     perimeter_lease=${lease:=18}s
     perimeter_accelerator=tcg
@@ -17,7 +19,8 @@ setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 743000
-    customer_make
+    customer_user_make
+    small_guest_seal counter image
 }
 
 teardown_file() {
@@ -56,7 +59,8 @@ goes_bad() {
 
 comes_back() {
     swtpm_reset "$perimeter/tpm/n1"
-    eventually 60 n1 tc1 -- node_is n1 live
+    # The next launch needs the report that follows the registration.
+    eventually 60 n1 tc1 -- perimeter_node_serves n1
     [ "$(perimeter_json .reason node get n1)" = null ]
 }
 

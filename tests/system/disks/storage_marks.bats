@@ -6,6 +6,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_accelerator=tcg
     perimeter_unshared=yes
 }
@@ -16,7 +18,8 @@ setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 798000
-    customer_make
+    customer_user_make
+    small_guest_seal idle image
     cd "$perimeter" || return
     mkdir -p volumes/{shared,disk,export} n1/{shared,disk,export} n2/shared
     for name in n1/{shared,disk,export} n2/shared; do

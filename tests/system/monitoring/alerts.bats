@@ -8,6 +8,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     # shellcheck source=demo/web.sh
     . "$TOP_SRCDIR/demo/web.sh"
     # shellcheck source=tests/support/prometheus.sh
@@ -60,9 +62,13 @@ setup_file() {
         eventually 30 $name -- perimeter_node_serves $name
     done
     perimeter_step perimeter_ctl network add lan --range 10.9.0.0/24
-    customer_make
+    customer_user_make
+    small_guest_seal idle image
     perimeter_web_start
     prometheus_start "$(perimeter_web_url | cut -d/ -f3)"
+    # The rules' minutes are so short here that a few late scrapes would page.
+    process_favour web
+    process_favour prometheus
 }
 
 teardown_file() {
@@ -105,13 +111,14 @@ fill() {
         --timeout 120s
     perimeter_ctl cluster step-down
     customer vm attest web --property memory-isolation --every 1s
-    # Time is the subject here: the load lasts longer than any rule waits.
-    while ((SECONDS - began < 20 * minute_s || rounds < 3)); do
+    # Time is the subject here: the load lasts longer than any rule waits, which is 15 minutes.
+    while ((SECONDS - began < 17 * minute_s || rounds < 3)); do
         perimeter_ctl vm migrate web --wait --timeout 120s
         customer vm launch image --name brief --ephemeral --wait --timeout 120s
         customer vm stop brief --force --wait
         customer vm delete brief --yes
         rounds=$((rounds + 1))
+        sleep "$minute_s" # More rounds would show nothing more, and would take a whole core.
     done
     customer vm attest web --stop
     none_fired_since $began
@@ -138,6 +145,7 @@ fill() {
     local demo=$programs/guest/demo
 
     only_with_all
+    outside "$TOP_SRCDIR/guest/build-guest" "$demo"
     perimeter_step customer image seal "$demo/disk.raw" --out bare --kernel "$demo/kernel" --initrd "$demo/initrd" \
         --append "$(cat "$demo/cmdline")" --memory 96M --vcpu 1 --no-kernel-profile
     customer vm launch bare --name bare --ephemeral --cpu-share 90 --wait --timeout 120s

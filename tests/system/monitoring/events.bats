@@ -8,6 +8,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     export perimeter_lease=10s perimeter_accelerator=tcg
 }
 
@@ -15,7 +17,8 @@ setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 812000
-    customer_make
+    customer_user_make
+    small_guest_seal idle image
 }
 
 teardown_file() {
@@ -40,6 +43,8 @@ in_background() {
     mapfile -t addresses < <(perimeter_addresses)
     process_start "$1" env "HOME=$perimeter" "$programs/cli/tccpctl" "${@:2}" "${addresses[@]}" \
         --perimeter "$(cat id)" --identity "$perimeter/operator.key" --timeout 3s
+    # It ends if its first answer takes longer than that.
+    process_favour "$1"
 }
 
 note_is_followed() {
@@ -48,7 +53,16 @@ note_is_followed() {
 }
 
 watch_shows_leader() {
-    [ "$(grep '^{' "$run/watch.log" | tail -n 1 | jq -r .leader)" = "$(leader)" ]
+    shown_is "$(grep '^{' "$run/watch.log" | tail -n 1 | jq -r .leader)" "$(leader)"
+}
+
+follower_status_has() {
+    [ "$(perimeter_tool status -o json --addr "127.0.0.1:$(perimeter_port "$(follower)" 3)" --perimeter "$(cat id)" \
+        --identity operator.key | jq "$1")" = true ]
+}
+
+node_shows() {
+    perimeter_ctl node get "$1" | grep "$2"
 }
 
 @test "a customer sees what happened to their VM, but not where" {
@@ -72,8 +86,8 @@ watch_shows_leader() {
     local text=$'<b>"%s\\n\xe2\x80\xae</b>' shown='note: <b>"%s\n\xe2\x80\xae</b>'
 
     perimeter_step customer audit note "$text"
-    [ "$(perimeter_json '.[0].text' events --tail 1)" = "note: $text" ]
-    perimeter_ctl events --tail 1 | grep -F "$shown"
+    [ "$(perimeter_json '.[] | select(.kind == "audit-note") | .text' events)" = "note: $text" ]
+    perimeter_ctl events | grep -F "$shown"
     in_background table events --follow
     eventually 20 table -- grep -qF "$shown" "$run/table.log"
     process_end table
@@ -86,9 +100,9 @@ watch_shows_leader() {
     perimeter_mark n1 shared
     fallocate -l 9500K shared/filler
     eventually 30 n1 -- node_has n1 '.disk_low == ["shared-directory"]'
-    perimeter_ctl node get n1 | grep 'shared-directory: .* of 10M'
-    perimeter_tool status -o json --addr "127.0.0.1:$(perimeter_port "$(follower)" 3)" --perimeter "$(cat id)" \
-        --identity operator.key | jq -e "$shows"
+    # Only the leader keeps the report, so after an election it is missing until the node repeats it.
+    eventually 30 n1 -- node_shows n1 'shared-directory: .* of 10M'
+    eventually 30 tc1 tc2 tc3 -- follower_status_has "$shows"
     customer status -o json | jq -e "$shows | not"
     rm shared/filler
     eventually 30 n1 -- node_has n1 '.disk_low == []'
