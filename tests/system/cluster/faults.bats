@@ -106,6 +106,31 @@ lives_anew() {
     [ -n "$registration" ] && [ "$registration" -gt "$2" ] && node_is "$1" live
 }
 
+# The lease of each live node, as an object with the nodes' names as keys.
+leases() {
+    perimeter_json 'map(select(.state == "live") | {(.name): [.registration, .renewal]}) | add // {}' node list
+}
+
+# leases_differ_from LEASES NAME...: each node has a newer lease, and its agent knows that it is registered.
+leases_differ_from() {
+    local now name
+
+    now=$(leases)
+    for name in "${@:2}"; do
+        [ "$(jq --argjson before "$1" ".$name != null and .$name != \$before.$name" <<<"$now")" = true ] || return
+        [[ $(grep -E ' (registered|registration-lost) ' "$run/$name.log" | tail -n 1) != *registration-lost* ]] || return
+    done
+}
+
+# A test that has taken the majority away may have cost the nodes their leases. An agent gives its registration up by
+# its own clock, while a new leader still shows it as live. The next test must not take that one for the current one.
+leases_settle() {
+    local before
+
+    before=$(leases)
+    eventually 30 "$@" tc1 tc2 tc3 -- leases_differ_from "$before" "$@"
+}
+
 # kill -9, and forgotten: perimeter_start starts it again.
 crash() {
     process_signal "$1" -KILL
@@ -227,6 +252,7 @@ ask_member() {
     eventually 15 n1 tc1 tc2 tc3 -- perimeter_logged n1 " registered "
     eventually 15 n1 tc1 tc2 tc3 -- lives_anew n1 "$before"
     come_back "$old"
+    leases_settle n1 n2 n3
 }
 
 @test "the leader is killed while a node renews: the lease goes on with the next one, under the same registration" {
@@ -410,21 +436,21 @@ tpm_is_reset_between_evidence_and_admission() {
     fi
     # What it renewed with the next leader was before the revocation; none came after.
     [ "$(perimeter_json .renewal node get n3)" = "$renewal" ]
-    others_lead "$old"
+    eventually 15 tc1 tc2 tc3 -- others_lead "$old"
     process_end n3
+    leases_settle n1 n2
 }
 
 @test "an agent that was frozen beyond its lease wakes: its lease is gone, and it registers anew" {
     local before
 
     before=$(registration_of n2)
-    : >"$run/n2.log"
     process_signal n2 -STOP
     eventually 15 n2 tc1 tc2 tc3 -- node_is n2 expired
     process_signal n2 -CONT
     eventually 15 n2 tc1 tc2 tc3 -- lives_anew n2 "$before"
     # What it held opened nothing: it gave it up by its own clock, or was told so.
-    grep -q "registration-lost registration=$before " "$run/n2.log"
+    eventually 10 n2 -- perimeter_logged n2 "registration-lost registration=$before "
 }
 
 @test "a TPM that is reset under a lease: the agent gives its registration up, nothing renews it, and it registers anew" {
@@ -433,7 +459,6 @@ tpm_is_reset_between_evidence_and_admission() {
     # Without the leader's TPM nobody registers, and what becomes of the old registration can be looked at.
     old=$(leader)
     before=$(registration_of n1)
-    : >"$run/n1.log"
     tpm_signal "$old" -STOP
     swtpm_reset "$perimeter/tpm/n1"
     eventually 10 n1 -- perimeter_logged n1 "registration-lost registration=$before "
@@ -488,6 +513,7 @@ tpm_is_reset_between_evidence_and_admission() {
     process_signal "$old" -CONT
     eventually 15 tc1 tc2 tc3 -- cluster_is_whole
     eventually 10 tc1 tc2 tc3 -- digests_agree
+    leases_settle n1 n2
 }
 
 @test "the seed and the private keys are in no file, log, argument or environment" {
