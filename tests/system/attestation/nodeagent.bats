@@ -139,7 +139,7 @@ complains() {
     swtpm_start "$work/tpm"
     "$agent" -c "$work/conf" 2>"$work/log" 3>&- &
     pid=$!
-    for _ in {1..100}; do
+    for _ in {1..1200}; do
         grep -qs coordinator-connection-lost "$work/log" && break
         sleep 0.05
     done

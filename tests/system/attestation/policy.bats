@@ -9,6 +9,8 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     # shellcheck source=tests/support/boots.sh
     . "$TOP_SRCDIR/tests/support/boots.sh"
+    # A registration has to outlast an election on a busy machine, but most tests wait for renewals.
+    perimeter_lease=8s
 }
 
 setup_file() {
@@ -99,6 +101,7 @@ refused() {
     local old before renewal
 
     before=$(registration n1)
+    eventually 20 tc1 tc2 tc3 -- cluster_is_whole
     old=$(leader)
     process_signal "$old" -KILL
     eventually 15 tc1 tc2 tc3 -- others_lead "$old"
@@ -125,6 +128,10 @@ staged_says() {
     [ "$(perimeter_json ".staged[] | select(.set == \"$2\") | .verdict" node get "$1")" = "$3" ]
 }
 
+staged_counts() {
+    [ "$(perimeter_json ".[] | select(.digest == \"$1\") | \"\(.staged_accepts) \(.staged_refuses)\"" policy list)" = "$2" ]
+}
+
 @test "a staged set says who would be let in and who shut out, and changes nothing" {
     local path digest next cmdline
 
@@ -146,7 +153,7 @@ staged_says() {
     eventually 30 n1 tc1 tc2 tc3 -- staged_says n1 "$cmdline" refused
     eventually 30 n2 tc1 tc2 tc3 -- staged_says n2 "$cmdline" accepted
     eventually 30 n2 tc1 tc2 tc3 -- staged_says n2 "$next" refused
-    [ "$(perimeter_json ".[] | select(.digest == \"$next\") | \"\(.staged_accepts) \(.staged_refuses)\"" policy list)" = "1 1" ]
+    eventually 30 tc1 tc2 tc3 -- staged_counts "$next" "1 1"
     process_end n2
     refute node_is n1 live
     refute node_is n2 live
@@ -210,6 +217,7 @@ follower_says_what_it_does_not_know() {
     perimeter_start n1
     eventually 20 n1 tc1 tc2 tc3 -- refused n1 reference-ended
     grep -q 'enforces has expired' "$run/n1.log"
-    needs_attention "$(digest "$perimeter/good.set")" 'ended at 2026-01-01T00:00:00Z: nodes .* are refused'
+    eventually 10 tc1 tc2 tc3 -- needs_attention "$(digest "$perimeter/good.set")" \
+        'ended at 2026-01-01T00:00:00Z: nodes .* are refused'
     run -3 perimeter_ctl node explain n1
 }

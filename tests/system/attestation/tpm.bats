@@ -134,7 +134,7 @@ tc1_log_size() {
     before=$(registration)
     kill -KILL "$(tpm_pid)"
     eventually 40 n1 tc1 -- node_is n1 expired
-    logged tpm-unavailable 1
+    eventually 15 n1 -- logged tpm-unavailable 1
     swtpm_start "$perimeter/tpm/n1"
     eventually 20 n1 tc1 -- registered_after "$before"
     logged tpm-unavailable 1

@@ -73,7 +73,7 @@ setup_file() {
 @test "a leader whose files were edited gets the entries from another member" {
     overwrite "$(leader)/state/audit/entries" migration-authorized
     releases_are carol web launch-authorized migration-authorized restart-authorized
-    stores "$(leader)" migration-authorized
+    eventually 20 tc1 tc2 tc3 -- stores "$(leader)" migration-authorized
 }
 
 all_have_given_up() {

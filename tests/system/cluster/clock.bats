@@ -168,7 +168,7 @@ in_a_month() {
     done
     in_a_month perimeter_step perimeter_ctl user enroll --wait
     in_a_month perimeter_step perimeter_ctl perimeter apply --endorsement "$perimeter/renewed" --wait
-    in_a_month version_is 2
+    in_a_month eventually 10 tc1 tc2 tc3 -- version_is 2
     in_a_month perimeter_start n1
     in_a_month eventually 20 n1 tc1 tc2 tc3 -- node_is n1 live
 }

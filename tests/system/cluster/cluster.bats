@@ -149,7 +149,7 @@ is_registered_after() {
     perimeter_ctl audit note "while the leader sleeps" --wait
     process_signal "$old" -CONT
     eventually 20 tc1 tc2 tc3 -- digests_agree
-    others_lead "$old"
+    eventually 20 tc1 tc2 tc3 -- others_lead "$old"
 }
 
 @test "two members of three down: nothing is decided, and one that comes back mends it" {

@@ -91,7 +91,7 @@ answers_at_its_address() {
     printf 'raft-listen = "127.0.0.1:%s"\n' "$(free_ports 1)" >>"$perimeter/$name/tcd.conf"
     start "$name"
     eventually 20 "$name" -- has_problem member-behind "$name"
-    quorum_is 3 0
+    eventually 20 "$name" -- quorum_is 3 0
 
     stop "$name"
     perimeter_configure_member "$name"
@@ -186,6 +186,23 @@ one_of_them_leads() {
     return 1
 }
 
+have_applied() {
+    local name
+
+    for name in "${@:2}"; do
+        [ "$(perimeter_local_json "$name" ".revision >= $1" cluster status)" = true ] || return
+    done
+}
+
+# Before a member is dropped, the others have two seconds to answer a roll call. After an election, status counts them
+# even before they have heard from the new leader, so this waits until they have.
+these_replicate() {
+    local revision
+
+    revision=$(perimeter_ctl audit note replicated --wait -o json | jq -e .revision)
+    eventually 30 "$@" -- have_applied "$revision" "$@"
+}
+
 # Signs a manifest without these members.
 sign_without() {
     local name
@@ -203,6 +220,7 @@ sign_without() {
     cp "$perimeter/hosts" "$perimeter/hosts.before"
     sign_without tc4 tc5
     stop tc1 tc2
+    these_replicate tc3 tc4 tc5
     run -1 --separate-stderr apply -o json
     # shellcheck disable=SC2154  # set by run
     [ "$(jq -r .error.code <<<"$stderr")" = quorum-loss ]
@@ -216,6 +234,7 @@ sign_without() {
     eventually 20 tc2 -- quorum_is 5 1
     eventually 60 tc4 tc5 -- one_of_them_leads tc4 tc5
     sign_without tc4 tc5
+    these_replicate tc2 tc3 tc4 tc5
     apply
     eventually 30 tc2 tc3 tc4 tc5 -- quorum_is 3 0
     stop tc4 tc5
@@ -224,18 +243,18 @@ sign_without() {
 }
 
 @test "a healthy member is not dropped right after another has died" {
-    local dead healthy name
+    local leading dead healthy
 
     eventually 20 tc1 -- quorum_is 3 1
-    dead=$(follower)
-    for name in tc1 tc2 tc3; do
-        [ $name = "$dead" ] || [ $name = "$(leader)" ] || healthy=$name
-    done
+    leading=$(leader)
+    read -r dead healthy < <(perimeter_names member | grep -vx "$leading" | xargs)
     printf '%s %s\n' "$dead" "$healthy" >"$perimeter/roles"
     sign_without "$healthy"
+    these_replicate tc1 tc2 tc3
     run -0 apply --dry-run
     [[ $output == *"member $healthy is dropped"* ]]
     process_signal "$dead" -KILL
+    eventually 10 -- refute process_alive "$dead"
     run -1 apply
     [[ $output == *"$dead does not replicate"* ]]
     [[ $output == *"--accept quorum-loss"* ]]
@@ -256,8 +275,10 @@ sign_without() {
     all_replicate
 }
 
-is_refused_with() {
-    [[ $(apply --dry-run 2>&1) == *"$1"* ]]
+# is_refused_by NAME TEXT: the other member would refuse for its own boot, so it steps down if it has won an election.
+is_refused_by() {
+    [ "$(leader)" = "$1" ] || perimeter_ctl cluster step-down || return
+    [[ $(apply --dry-run 2>&1) == *"$2"* ]]
 }
 
 @test "a policy for members is not narrowed while a member that is needed runs the boot that it takes away" {
@@ -267,9 +288,10 @@ is_refused_with() {
     perimeter_boots="$old $new" sign_next
     apply
     name=$(leader)
-    perimeter_extend "$name" 0
+    # The member may just be using its TPM.
+    eventually 10 "$name" -- perimeter_extend "$name" 0
     perimeter_boots=$new sign_next
-    eventually 20 "$name" -- is_refused_with "only 1 of the 2 remaining members would count"
+    eventually 20 "$name" -- is_refused_by "$name" "only 1 of the 2 remaining members would count"
     run -1 apply
     [[ $output == *"member $(follower) is excluded: the new policy does not allow its PCR 0"* ]]
 }

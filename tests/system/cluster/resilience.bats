@@ -91,7 +91,7 @@ as_eve() {
     process_signal n2 -KILL
     process_end n2
     tpm_signal tc1 -CONT
-    serves
+    eventually 20 tc1 -- serves
     member_ends_in_order
 }
 
@@ -165,7 +165,7 @@ as_eve() {
     listener=$!
     # shellcheck disable=SC2329 # called by wait_until
     taken() { ss -Htln "sport = :$port" | grep -q .; }
-    wait_until 5 taken
+    eventually 10 -- taken
     printed=$(timeout 20 "$programs/tcd/tcd" --config="$perimeter/tc1/tcd.conf" 2>&1 </dev/null) || status=$?
     kill "$listener"
     wait "$listener" 2>/dev/null || true

@@ -9,6 +9,7 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     perimeter_accelerator=tcg
     perimeter_unshared=yes
+    perimeter_lease=19s
     desk=$BATS_FILE_TMPDIR
 }
 
@@ -54,6 +55,11 @@ disk_id() {
     customer vm disk list -o json | jq -r ".[] | select(.disk == \"$1\") | .disk_id"
 }
 
+# In the file "keys" of a disk, the number of the last write follows 113 bytes of other fields.
+last_write_is_recorded() {
+    [ "$(od -An -tu8 --endian=big -j 113 -N 8 "$perimeter/n1/state/disks/$1/keys")" -gt 0 ]
+}
+
 setup_file() {
     local today boot data
 
@@ -83,6 +89,9 @@ setup_file() {
     eventually 60 n1 -- test -e "$perimeter/n1/state/disks/$data/keys"
     eventually 60 n1 -- vm_is web running
     customer vm stop web --force --wait
+    # The stop does not wait for these files, and an agent that is ended writes no more of them.
+    eventually 30 n1 -- last_write_is_recorded "$boot"
+    eventually 30 n1 -- last_write_is_recorded "$data"
     perimeter_end
     mkdir disks
     cp -a "$perimeter/n1/state/disks/"{"$boot","$data"} disks

@@ -16,7 +16,9 @@ load_support() {
 setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
-    store_perimeter_make 764000
+    # A node that is silent for two seconds is not taken to lack an image, and a sync behind another test's writes can
+    # take that long. So this perimeter lies in memory, like one with a short lease.
+    TCCP_TEST_TMP=${TCCP_TEST_TMP:-$(perimeter_lease=2s perimeter_parent)} store_perimeter_make 764000
     store_server_start
     store_server_config >>tc1/tcd.conf
     printf 'image-ca = "%s/store/certificate.pem"\n' "$perimeter" >>n1/nodeagent.conf
@@ -135,7 +137,7 @@ log_has() {
     eventually 120 n1 -- log_has web "it is written"
 
     laptop office vm export web backup -o json >backup.json
-    grep -q 'GET /exports/' store/requests
+    eventually 10 -- grep -q 'GET /exports/' store/requests
     eventually 20 n1 -- is_empty store/objects/exports
     laptop home vm stop web --force --yes --wait
     laptop office vm import backup --name web2 --dry-run
@@ -255,7 +257,7 @@ log_has() {
     store_server_restart "location / { $private } location /exports/ { return 503; }"
     client_finish
     refute vm_says late downloaded
-    grep -q "exports .*GET .*$(jq -r .disk late.json) .* 200 " store/requests
+    eventually 10 -- grep -q "exports .*GET .*$(jq -r .disk late.json) .* 200 " store/requests
 
     client_start vm export late late-backup
     client_says 'waiting for the image store.*503'

@@ -173,7 +173,7 @@ proved_where_it_is()
     process_signal "$node" -HUP
     eventually 30 "$node" tc1 -- has_registered "$node" "$before"
     eventually 20 "$node" -- perimeter_logged "$node" " debug "
-    vm_is web running
+    eventually 20 "$node" -- vm_is web running
     eventually 20 "$node" -- counts_above "$node" "$(perimeter_guest_count "$node")"
     qemu_count "$node" 1
 }

@@ -194,7 +194,7 @@ other_start() {
     old=$(leader)
     process_signal "$old" -STOP
     eventually 40 web -- page_has "member $old has not answered"
-    page_has "tccp_member_up{member=\"$old\"} 0" /metrics
+    eventually 20 web -- page_has "tccp_member_up{member=\"$old\"} 0" /metrics
     process_signal "$old" -KILL
     process_end "$(leader)"
     eventually 40 web -- page_has 'no member leads'

@@ -117,6 +117,7 @@ status_is_usable_on() {
     wipe tc1
     perimeter_start tc2
     says tc2 " started "
+    eventually 30 tc2 -- next_of no-leader perimeter_local tc2
     recovery_follow "$(follow "$(next_of no-leader perimeter_local tc2)" 1 s/FILE/saved/ perimeter_local tc2)"
     [ "$(perimeter_json .era status)" = 2 ]
 }

@@ -159,7 +159,7 @@ is_refused() {
 @test "forgotten disks are listed for their owner and the operator, and for nobody else" {
     perimeter_start n2
     eventually 60 tc1 n2 -- has_copies late forgotten
-    has_problem disks-forgotten
+    eventually 20 tc1 -- has_problem disks-forgotten
     [ "$(copies late '.[0].node')" = null ]
     [ "$(perimeter_json '.[0] | "\(.node) \(.customer_name)"' vm disk copies late)" = "n2 carol" ]
     run -5 perimeter_ctl vm rescue --from-nodes late --out stolen

@@ -111,7 +111,7 @@ results() {
     perimeter_start n2
     eventually 90 n1 tc1 -- allows web tcp/4431
     eventually 60 n1 tc1 -- allows brief tcp/4432
-    allows idle tcp/4433
+    eventually 60 n1 tc1 -- allows idle tcp/4433
     is_open 4432
     refute is_open 8080
 }

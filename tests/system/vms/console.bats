@@ -228,6 +228,7 @@ screen_is_emptier_than() {
     process_signal "$leading" -KILL
     eventually 60 tc1 tc2 tc3 -- others_lead "$leading"
     goes_on
+    process_end "$leading"
     perimeter_start "$leading"
 }
 

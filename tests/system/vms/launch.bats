@@ -163,7 +163,7 @@ children() {
     eventually 30 tc1 n1 -- vm_shows room running
     vm_customer stop "$(cat "$perimeter/room.id")"
     eventually 20 tc1 n1 -- vm_shows room stopped
-    is_empty "$perimeter/n1/state/vms"
+    eventually 20 n1 -- is_empty "$perimeter/n1/state/vms"
 }
 
 secret_scan() {

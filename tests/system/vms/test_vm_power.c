@@ -11,7 +11,7 @@
 /* The agent's part. */
 static struct owner {
     struct power *power;
-    bool is_held, rebooted, stop_is_due, panicked;
+    bool is_held, holds_at_shutdown, rebooted, stop_is_due, panicked;
 } owner;
 
 static bool may_run(void *argument)
@@ -36,8 +36,11 @@ static void on_panicked(void *argument)
 
 static void on_event(void *argument, const char *name, const struct qmp_value *data)
 {
+    struct owner *told = argument;
+
     (void)data;
-    power_on_event(((struct owner *)argument)->power, name);
+    told->is_held |= told->holds_at_shutdown && strcmp(name, "SHUTDOWN") == 0;
+    power_on_event(told->power, name);
 }
 
 static void owner_begin(struct world *world, enum qmp_start start)
@@ -141,6 +144,8 @@ LONG_TEST(a_new_agent_ends_the_reboot_that_it_finds_and_then_a_poweroff_ends_the
 
     world_run_guest(world, &(struct guest_plan){0});
     owner_begin(world, QMP_FRESH);
+    /* Otherwise the first agent could finish the reboot before the test has read the console. */
+    owner.holds_at_shutdown = true;
     power_reboot(owner.power, WORLD_LONG_MS);
     (void)node_guest_expect(vm, "guest: shutting down");
     power_free(TAKE(owner.power));
