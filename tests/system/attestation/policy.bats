@@ -129,7 +129,8 @@ staged_says() {
 }
 
 staged_counts() {
-    [ "$(perimeter_json ".[] | select(.digest == \"$1\") | \"\(.staged_accepts) \(.staged_refuses)\"" policy list)" = "$2" ]
+    [ "$(perimeter_json ".[] | select(.digest == \"$1\") | \"\(.staged_accepts) \(.staged_refuses)\"" policy list)" = \
+        "$2" ]
 }
 
 @test "a staged set says who would be let in and who shut out, and changes nothing" {

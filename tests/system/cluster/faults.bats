@@ -118,7 +118,8 @@ leases_differ_from() {
     now=$(leases)
     for name in "${@:2}"; do
         [ "$(jq --argjson before "$1" ".$name != null and .$name != \$before.$name" <<<"$now")" = true ] || return
-        [[ $(grep -E ' (registered|registration-lost) ' "$run/$name.log" | tail -n 1) != *registration-lost* ]] || return
+        [[ $(grep -E ' (registered|registration-lost) ' "$run/$name.log" | tail -n 1) != *registration-lost* ]] ||
+            return
     done
 }
 
