@@ -21,7 +21,7 @@ left_out='^$'
 if [ -e "$built/web/tccp-web" ]; then
     daemons[tccp-web]=web/tccp-web
 else
-    left_out='^[a-z]* tccp-web '
+    left_out='^[a-z]* tccp-\(web\|ec2\) '
 fi
 
 # is CLAIM ACTUAL EXPECTED
@@ -54,7 +54,7 @@ unknown_keys()
     local program key message
 
     grep -h '^key ' "$@" | sort -u | while read -r _ program key; do
-        # tccp-host does not read its configuration from a file, and tccp-web is optional.
+        # tccp-host does not read its configuration from a file, tccp-site is no program, and tccp-web is optional.
         [ -n "${daemons[$program]:-}" ] || continue
         printf '%s\n' "$key" >"$scratch/conf"
         message=$("$built/${daemons[$program]}" --config "$scratch/conf" 2>&1 </dev/null)

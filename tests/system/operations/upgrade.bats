@@ -14,6 +14,8 @@ load_support() {
     today=$programs
     release=${TCCP_RELEASE:-$(tail -n 1 "$TOP_SRCDIR/tests/support/releases")}
     last=$TOP_BUILDDIR/releases/$release/build
+    # The first release refuses a configuration with an export directory.
+    [ "$release" = 995389f ] || perimeter_exports=yes
 }
 
 # Launchers start what stands there.
@@ -174,6 +176,10 @@ snapshots_are() {
     else
         customer vm launch image --name web --node n1 --may-migrate --user-data user-data --wait --timeout 60s
         guest_says web "this is boot 1."
+    fi
+    if [ "$release_level" -ge 8 ]; then
+        customer vm stats web
+    elif [ "$release_level" != 1 ]; then
         run -1 customer vm stats web
         [[ $output == *"ask the operator to upgrade the node"* ]]
     fi
@@ -286,10 +292,13 @@ snapshots_are() {
 }
 
 @test "a VM moves from an agent of today to one of the release" {
+    local keying=vm-key
+
     needs_root
     customer vm migrate web --node n2 --wait --timeout 60s
     vm_is web running
-    [ "$release_level" -ge 8 ] || perimeter_logged n1 "migration-link-ready.*keying=tls-only"
+    [ "$release_level" -ge 8 ] || keying=tls-only
+    eventually 30 n1 -- perimeter_logged n1 "migration-link-ready.*keying=$keying"
 }
 
 @test "a node that is upgraded as a whole opens the release's disks and restores its snapshot" {
@@ -352,6 +361,37 @@ snapshots_are() {
     customer vm health db --healthy
     customer vm snapshot delete db mixed --yes
     eventually 30 n1 tc1 -- snapshots_are "new old"
+}
+
+# has_format_of VM NODE: the VM has the newest format that the node runs.
+has_format_of() {
+    [ "$(perimeter_json .guest_version vm get "$1")" -eq "$(perimeter_json .guest_version node get "$2")" ]
+}
+
+@test "a new VM gets the release's format if it may migrate to the release's agent" {
+    needs_disks_and_health
+    customer vm stop web --force --wait
+    customer vm stop db --force --wait
+    customer vm launch image --name mobile --node n1 --may-migrate --wait --timeout 60s
+    has_format_of mobile n2
+    customer vm stop mobile --force --wait
+}
+
+@test "the release's client uses a VM of the latest format, and both clients import each other's backups" {
+    needs_root
+    [ "$release_level" -ge 8 ] || skip "this is tested from release 0.4 on"
+    customer vm launch image --name latest --node n1 --wait --timeout 60s
+    has_format_of latest n1
+    programs=$last customer vm proof get image/latest.launch --wait
+    programs=$last customer vm log latest >/dev/null
+    programs=$last customer vm stop latest --force --wait
+    programs=$last customer vm export latest old-backup --image image
+    customer vm import old-backup --name from-old --node n1 --wait --timeout 60s
+    customer vm stop from-old --force --wait
+    customer vm export latest new-backup --image image
+    programs=$last customer vm import new-backup --name from-new --node n1 --wait --timeout 60s
+    has_format_of from-new n2
+    customer vm stop from-new --force --wait
 }
 
 @test "a member of the release that would join is refused, and told what to install" {
