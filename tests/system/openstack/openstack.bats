@@ -219,3 +219,14 @@ logins_reach() {
     tccp-placement --config bridge.conf --clear
     candidates_are
 }
+
+@test "the service goes on after it was frozen for longer than its interval" {
+    bridge_start
+    candidates_become n1.example
+    process_signal bridge -STOP
+    trait_add stranger CUSTOM_TCCP_GOOD
+    sleep 1.5
+    process_signal bridge -CONT
+    candidates_become n1.example
+    process_alive bridge
+}
