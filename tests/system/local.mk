@@ -184,7 +184,7 @@ LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.
 TESTS += %D%/suspend/suspend.bats
 # The programs of the last release beside these.
-TESTS += %D%/operations/upgrade.bats
+TESTS += %D%/operations/upgrade.bats %D%/closed_hosts/closed_member_upgrade.bats
 # Reports on real guests whose kernels are changed, and the responses.
 TESTS += %D%/health/health.bats
 # Processes that die, freeze and wake up at the worst moment.
@@ -230,7 +230,8 @@ LONG_TESTS += %D%/recovery/lost_epochs_closed.bats
 # Retired root keys sign a rival chain of successions.
 TESTS += %D%/keys/successions.bats
 # Key holders verify the TPMs of closed members.
-TESTS += %D%/keys/custody.bats %D%/keys/custody_upgrade.bats %D%/keys/withdrawal.bats
+TESTS += %D%/keys/custody.bats %D%/keys/withdrawal.bats
+LONG_TESTS += %D%/keys/custody_upgrade.bats
 check_PROGRAMS += tests/support/tools/request_mix
 tests_support_tools_request_mix_LDADD = $(LINK_ATTESTER)
 

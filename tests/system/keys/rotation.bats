@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# `cluster rotate` under running VMs, in a perimeter that the release 14f753e has created.
+# `cluster rotate` under running VMs, in a perimeter that the last release has created. With --all, it is release
+# 14f753e instead, which knew nothing of rotations.
 # The tests build on each other: they follow its VMs through two rotations and a recovery.
 # shellcheck disable=SC2034,SC2154  # variables are shared with the support files
 
@@ -12,7 +13,9 @@ load_support() {
     perimeter_lease=60s
     perimeter_accelerator=tcg
     perimeter_exports=yes
-    old=$TOP_BUILDDIR/releases/14f753e/build
+    release=$(tail -n 1 "$TOP_SRCDIR/tests/support/releases")
+    [ "${TCCP_CHECK_LEVEL:-normal}" != all ] || release=14f753e
+    old=$TOP_BUILDDIR/releases/$release/build
 }
 
 setup_file() {
@@ -20,7 +23,7 @@ setup_file() {
 
     load_support
     [ "$(id -u)" = 0 ] || return 0
-    "$TOP_SRCDIR/build-aux/build-release" 14f753e "${old%/build}" || status=$?
+    "$TOP_SRCDIR/build-aux/build-release" "$release" "${old%/build}" || status=$?
     [ "$status" != 77 ] || return 0
     [ "$status" = 0 ]
     programs=$old
@@ -60,8 +63,9 @@ setup() {
     cd "$perimeter" || return
 }
 
-level_is_raised() {
-    [ "$(perimeter_local_json tc1 '.level >= 7' cluster status)" = true ]
+# level_exceeds LEVEL: the members have gone from there to the highest level that they know.
+level_exceeds() {
+    [ "$(perimeter_local_json tc1 ".level > $1" cluster status)" = true ] && level_is_final
 }
 
 disk_digests() {
@@ -77,20 +81,24 @@ draft_sign() {
     done
 }
 
-@test "a rotation waits for the upgrade of members and nodes" {
+@test "members and nodes are upgraded, and a rotation waits for those that are too old for it" {
+    local level registration
+
+    level=$(perimeter_json .level status)
     cp manifest.signed manifest.first
     epoch_sign 2
-    fails_with "does not know this request" rotation_begin
+    [ "$level" -ge 7 ] || fails_with "does not know this request" rotation_begin
     for name in tc1 tc2 tc3; do
         process_end $name
         perimeter_start $name
     done
-    eventually 30 tc1 tc2 tc3 -- level_is_raised
-    fails_with "would lose its VMs" rotation_begin
+    eventually 30 tc1 tc2 tc3 -- level_exceeds "$level"
+    [ "$level" -ge 7 ] || fails_with "would lose its VMs" rotation_begin
     ln -sfn "$programs/nodeagent/nodeagent" agent
     for name in n1 n2; do
+        registration=$(perimeter_json .registration node get $name)
         process_signal $name -HUP
-        eventually 30 $name -- node_has $name '.guest_version >= 3'
+        eventually 30 $name -- node_has $name ".registration != $registration and .guest_version >= 3"
     done
 }
 
