@@ -18,6 +18,7 @@ LONG_TESTS += %D%/ec2/ec2_faults.bats %D%/ec2/ec2_recovery.bats %D%/ec2/ec2_ansi
 tests/system/ec2/ec2_tofu.log: TEST_LIMIT_S = 2400
 # Verdicts as traits in OpenStack Placement.
 TESTS += %D%/openstack/openstack.bats
+LONG_TESTS += %D%/openstack/nova.bats
 # Customers against operators and each other.
 TESTS += %D%/audit/audit.bats %D%/audit/audit_storage.bats
 LONG_TESTS += %D%/audit/audit_faults.bats %D%/audit/audit_upgrade.bats
