@@ -341,6 +341,7 @@ static void still_leads(void *argument, enum status status)
     const struct registry *registry = context_registry(keys->context);
     const struct vm *vm = registry_vm(registry, &release->vm);
     const struct node *node = vm ? registry_node(registry, recipient_of(release, vm)) : NULL;
+    struct key_record *record = record_map_find(keys->records, &release->vm);
 
     if (status == STATUS_OK && (!node || vm->generation != release->generation ||
                                 node->registration.id != release->registration ||
@@ -348,6 +349,9 @@ static void still_leads(void *argument, enum status status)
                                      ? registry_node_keeps_vms(registry, node)
                                      : registry_node_admits(registry, node)) != REFUSAL_NONE)) {
         status = STATUS_CONFLICT;
+    }
+    if (record) {
+        record->order.was_withheld = status == STATUS_CONFLICT;
     }
     if (status != STATUS_OK) {
         log_vm_failure("key-not-released", &release->vm, status, NULL);

@@ -156,8 +156,11 @@ void grants_resume(struct grants *grants, const struct vm *vm, const struct node
         record->generation_since_ms = grants->context->now_ms;
     }
     /* Its agent may have no key: it was restarted, and the order that readopted the VM was
-     * lost on its way. */
-    if (grants->context->now_ms - record->generation_since_ms > RESUME_PATIENCE_MS) {
+     * lost on its way. No answer is worth waiting for if that order was never sent, as when a VM
+     * is paused again right after its readoption. */
+    if (key_release_last(grants->keys, vm)->was_withheld) {
+        key_release_repeat(grants->keys, vm, node, KEY_FOR_OWNER, REPEAT_MS);
+    } else if (grants->context->now_ms - record->generation_since_ms > RESUME_PATIENCE_MS) {
         key_release_repeat(grants->keys, vm, node, KEY_FOR_OWNER, ANSWER_TIMEOUT_MS);
     }
 }

@@ -11,6 +11,7 @@
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/reconcile/key/key_release.h"
 #include "tcd/reconcile/reconciler.h"
+#include "tcd/reconcile/vm/grants.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,7 @@ struct fixture_release {
     /* What the node was sent. */
     enum status send_status;
     struct bytes order;
+    unsigned reissue_count; /* of the proposals */
 };
 
 /* The hooks have no argument that leads to the test. */
@@ -36,8 +38,9 @@ static uint64_t now_ms(void)
 }
 
 /* What follows a release is not committed. */
-static void on_propose(UNUSED struct command *command, proposal_done done, void *argument)
+static void on_propose(struct command *command, proposal_done done, void *argument)
 {
+    played->reissue_count += command->kind == COMMAND_KEY_REISSUED;
     done(argument, STATUS_BUSY, NULL);
 }
 
@@ -241,6 +244,38 @@ TEST(a_vm_that_was_decided_on_meanwhile_is_not_released)
     decide(fixture, COMMAND_VM_STOPPED);
     answer(fixture, STATUS_OK);
     expect_nothing_sent(fixture);
+}
+
+static unsigned reissues_of_a_resume(struct fixture_release *fixture, uint64_t passed_ms)
+{
+    struct reconciler *reconciler = fixture->leader.reconciler;
+    const struct vm *vm = registry_vm(fixture->core.registry, &fixture->vm->vm);
+
+    reconciler->context->now_ms = now_ms() + passed_ms;
+    /* The grant has just been sent. */
+    throttle_set(reconciler->context, vm, THROTTLE_MESSAGE, reconciler->context->now_ms);
+    fixture->reissue_count = 0;
+    grants_resume(reconciler->grants, vm, fixture_node(&fixture->core, 0));
+    return fixture->reissue_count;
+}
+
+TEST(a_resume_does_not_wait_for_the_answer_to_an_order_that_was_never_sent)
+{
+    struct fixture_release *fixture = *state;
+    struct command command = fixture_registration(&fixture->core, 0);
+
+    command.node_registered.tk_kem = VIEW_OF_ARRAY(fixture->vm->peer_point);
+    release(fixture);
+    assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
+    decide(fixture, COMMAND_VM_READOPTED);
+    answer(fixture, STATUS_OK);
+    expect_nothing_sent(fixture);
+    assert_int_equal(reissues_of_a_resume(fixture, 3000), 1);
+
+    release(fixture);
+    answer(fixture, STATUS_OK);
+    assert_non_null(fixture->order.data);
+    assert_int_equal(reissues_of_a_resume(fixture, 10000), 0);
 }
 
 /* The state's copy of the policy allows everything, as a leader that lied would have committed. */
