@@ -21,7 +21,12 @@ configure() {
 @test "ansible-lint finds nothing" {
     cp -r "$TOP_SRCDIR/ansible" .
     cd ansible
-    run ansible-lint --offline --strict --nocolor </dev/null
+    # Only --all installs the large package that has amazon.aws. Without it, those modules' options are not checked.
+    if [ "${TCCP_CHECK_LEVEL:-}" != all ]; then
+        echo "mock_modules: [$(grep -oE 'amazon\.aws\.\w+' examples/ec2.yml | sort -u | paste -sd,)]" >../lint.yml
+        options=(--config-file "$BATS_TEST_TMPDIR/lint.yml" --project-dir .)
+    fi
+    run ansible-lint "${options[@]}" --offline --strict --nocolor </dev/null
     echo "$output"
     [ "$status" = 0 ]
 }
