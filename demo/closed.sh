@@ -240,14 +240,15 @@ closed_eventually()
 
     until "$@"; do
         [ $SECONDS -lt $end ] || return 1
-        sleep 6
+        sleep 3
     done
 }
 
-# closed_plant NAME IMAGE: overwrites the image in slot 0 of a host that is off, as an operator can from another system.
+# closed_plant NAME IMAGE [SLOT]: overwrites an image of a host that is off, as an operator can from another system.
+# lib/appliance/drive.h has the layout of the drive.
 closed_plant()
 {
-    mcopy -o -i "$perimeter/desk/$1.img@@1M" "$2" ::/EFI/BOOT/BOOTX64.EFI
+    mcopy -o -i "$perimeter/desk/$1.img@@$((1 + ${3:-0} * 128))M" "$2" ::/EFI/BOOT/BOOTX64.EFI
 }
 
 # closed_build DIRECTORY OPTION...: builds images like the guide's first ones.

@@ -60,7 +60,7 @@ END
     detail "$(tccpctl host status n1)"
 
     step "Booting the same VM on the closed node"
-    closed_cmdline=user-cmdline closed_customer >>"$run/guide.log" 2>&1
+    closed_cmdline=${closed_cmdline:-user-cmdline} closed_customer >>"$run/guide.log" 2>&1
     perimeter_step closed_launch web --user-data "$dev/user-data"
     closed_eventually closed_guest_shows web "$story_secret"
     carol vm proof get web >"$run/proof" 2>&1
@@ -70,16 +70,35 @@ END
     detail "$(cat "$run/proof")"
 }
 
+story_pause()
+{
+    cat <<END
+
+The hosts tc1 and n1 keep running. To try them, open a second terminal:
+    ${SUDO_UID:+sudo }nsenter --target $$ --net --mount bash
+    . ${perimeter@Q}/settings
+    tccpctl host status n1
+    tccpctl vm log web --identity carol.key
+Press Enter to continue.
+END
+    read -r || true
+}
+
 story_cheat()
 {
+    local version slot
+
     chapter "Try to get in" <<END
 The operator owns the machine and its Secure Boot key, and so can boot an
 image that has grep in it.
 END
     step "Adding grep to the node's image, and booting that"
+    # The node may have been updated during the pause, and grep is to be the only difference.
+    version=$(closed_status n1 .version)
+    slot=$(closed_status n1 .slot)
     closed_cut n1
-    perimeter_step closed_build spy --add /usr/bin/grep=/usr/bin/grep node
-    closed_plant n1 spy/node.efi
+    perimeter_step closed_build spy --version "$version" --add /usr/bin/grep=/usr/bin/grep node
+    closed_plant n1 spy/node.efi "$slot"
     closed_on n1
     closed_await n1 'diagnosis code=boot-refused'
     [ "$(closed_status n1 .volume_mounted)" = false ]
@@ -92,6 +111,7 @@ story_host()
     story_user_data >"$dev/user-data"
     story_ordinary
     story_closed
+    [ -z "$pause" ] || story_pause
     story_cheat
     perimeter_end
     cat <<END

@@ -1,14 +1,40 @@
 #!/usr/bin/env bats
-# One closed member and one closed node, by the guide, and a VM on them. An update then adds one program to their images,
+# `./quickstart host` installs one closed member and one closed node by the guide. Booting them takes most of the time,
+# so the other tests use these hosts while the demo pauses. An update adds one program to their images,
 # tests/hosts/intruder/, which makes root's attempts. It also pins an NTS server.
-# The tests of this file build on each other: the first one boots the hosts.
+# The tests of this file build on each other: they share one run of the demo.
 # network: its own
 
 # shellcheck source=tests/hosts/closed.bash
 . "$TOP_SRCDIR/tests/hosts/closed.bash"
 
 setup_file() {
-    closed_begin tc1 n1
+    # With the tests' kernel options, a nested guest boots in less than half the time.
+    export TCCP_DEV TCCP_BUILD=$programs closed_cmdline=cmdline
+    TCCP_DEV=$(mktemp -d /tmp/tccp-quick-XXXXXX)
+    perimeter=$TCCP_DEV/host run=$TCCP_DEV/host/run
+    echo "$perimeter" >"$perimeter_place"
+    [ "$(id -u)" = 0 ] || return 0
+    outside "$TOP_SRCDIR/guest/build-guest" "$programs/guest/demo"
+    mkfifo "$TCCP_DEV/keyboard"
+    # shellcheck disable=SC2016  # for that shell
+    run=$TCCP_DEV process_start demo sh -c '"$0" host --pause <>"$TCCP_DEV/keyboard"; echo "exit status $?"' \
+        "$TOP_SRCDIR/quickstart"
+    demo_await 'Press Enter'
+}
+
+teardown_file() {
+    run=$TCCP_DEV processes_end
+    "$TOP_SRCDIR/quickstart" stop
+    perimeter_finish
+    [ -n "${TCCP_KEEP:-}" ] || rm -rf "$TCCP_DEV"
+}
+
+# demo_await TEXT: waits for a line that begins with the text, and fails if the demo ends without it.
+demo_await() {
+    wait_until $((2 * closed_patience_s)) grep -qE "^($1|exit status)" "$TCCP_DEV/demo.log"
+    tail -n 20 "$TCCP_DEV/demo.log"
+    grep "^$1" "$TCCP_DEV/demo.log"
 }
 
 is_quarantined() {
@@ -43,9 +69,19 @@ waited_for_time() {
     [[ $(tccpctl host log "$1" --wait | grep -E "^$2: | clock-synchronized " | sed -n 1p) == *clock-synchronized* ]]
 }
 
+@test "root reads a secret on an ordinary node, and the same VM gets the host profile on a closed one" {
+    grep -E 'the password is [0-9a-f]{12}' "$TCCP_DEV/demo.log"
+    grep 'host profile: yes' "$TCCP_DEV/demo.log"
+}
+
+@test "the commands that the paused demo prints work from outside its network" {
+    sed -n '/second terminal/,/^Press Enter/s/^    //p' "$TCCP_DEV/demo.log" >commands
+    run -0 outside env -i PATH=/usr/bin bash -e <commands
+    [[ $output == *n1*'the password is '* ]]
+    vm_stop web
+}
+
 @test "closed hosts go from blank drives to a working perimeter" {
-    closed_guide '1. Build the images'
-    closed_found
     [ "$(closed_status n1 .volume_mounted)" = true ]
     [ "$(tccpctl status -o json | jq .development)" = false ]
     refute grep -a 'service-ended.*signal=' "$run/tc1.log"
@@ -63,17 +99,16 @@ for line in $(seq 1000); do
     sleep 5 # The nested guest must leave its host some time.
 done
 END
-    closed_customer
     tccpctl network add lan --range 198.51.100.10-198.51.100.20/24 --wait
-    closed_launch web --network lan --vtpm --user-data user-data
-    closed_eventually closed_guest_shows web 'tpm: starts 00000002'
-    closed_proof_says_yes web
-    closed_eventually carol vm screenshot web screen.png
-    carol vm stats web -o json --timeout "${closed_patience_s}s" | jq -e '.total | all(. != null) and .cpu_ms > 0'
+    closed_launch vault --network lan --vtpm --user-data user-data
+    closed_eventually closed_guest_shows vault 'tpm: starts 00000002'
+    closed_proof_says_yes vault
+    closed_eventually carol vm screenshot vault screen.png
+    carol vm stats vault -o json --timeout "${closed_patience_s}s" | jq -e '.total | all(. != null) and .cpu_ms > 0'
 }
 
 @test "the VM is suspended, and its node stays trusted" {
-    carol vm suspend web --wait --timeout "${closed_patience_s}s"
+    carol vm suspend vault --wait --timeout "${closed_patience_s}s"
     [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
 }
 
@@ -117,22 +152,22 @@ END
     done
     waited_for_time tc1 tcd
     closed_guide 'Withdraw the old images'
-    closed_eventually carol vm resume web --wait --timeout "${closed_patience_s}s"
-    next=$(carol vm log web | whole_lines |
+    closed_eventually carol vm resume vault --wait --timeout "${closed_patience_s}s"
+    next=$(carol vm log vault | whole_lines |
         awk '/tpm: starts/ { last = $NF + 0 } END { print last ? last + 1 : "[0-9]" }')
-    closed_eventually closed_guest_shows web "tpm: starts 00000002, line $next"
+    closed_eventually closed_guest_shows vault "tpm: starts 00000002, line $next"
 }
 
 @test "the vTPM also keeps its state through a stop and a start" {
     only_with_all
-    vm_stop web
-    vm_start web
-    closed_eventually closed_guest_shows web 'tpm: starts 00000003'
+    vm_stop vault
+    vm_start vault
+    closed_eventually closed_guest_shows vault 'tpm: starts 00000003'
 }
 
 @test "the intruder works beside a member with its seed, and beside a VM with all its helpers" {
     # A scan starts tccp-monitor. On a busy machine, the first scans can time out.
-    closed_eventually carol vm attest web --property runtime-integrity --wait --timeout 5m
+    closed_eventually carol vm attest vault --property runtime-integrity --wait --timeout 5m
     timeout 600 cat </dev/tcp/n1/7999 >n1.attempts
     timeout 600 cat </dev/tcp/tc1/7999 >tc1.attempts
     for actor in root tccp-host chronyd ip qemu-system-x86 tccp-disk tccp-monitor tccp-port tccp-tpm swtpm; do
@@ -186,7 +221,7 @@ END
     [[ $output == *file-not-allowed*memfd:copy* ]]
 }
 
-# The remaining tests share one boot.
+# The next four tests share one boot.
 @test "a host does not believe the operator's time server, and says why it waits" {
     nts_certify other
     nts_serve other
@@ -224,4 +259,14 @@ END
     timeout 600 head -n 3 </dev/tcp/n1/7999 | tee settings
     grep -x 'setting .*/cpu/present 0-1' settings
     grep -x 'setting .*/cpu/online 0' settings
+}
+
+@test "a closed node with grep is refused, and the demo leaves nothing running" {
+    # The running node keeps the file that it has opened. The next boot has Secure Boot again.
+    mv good.vars ../n1.vars
+    echo >"$TCCP_DEV/keyboard"
+    demo_await 'exit status 0'
+    [[ $(<"$TCCP_DEV/demo.log") == *'was refused'*PCR* ]]
+    refute grep -aE 'diagnosis code=boot-refused .*Secure ?Boot' "$run/n1.log"
+    run -1 pgrep -f "$TCCP_DEV/host"
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# `./quickstart host` tells its story, and leaves nothing running.
+# `./quickstart host` tells its story, and leaves nothing running. closed_node.bats runs it with a pause.
 
 bats_require_minimum_version 1.5.0
 
