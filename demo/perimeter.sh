@@ -286,8 +286,17 @@ perimeter_start()
 # Without the QEMU with which a new agent probes the CPU. Once that has ended, it has no command line.
 perimeter_qemus()
 {
-    { pgrep -a -P "$(process_pid "$1")" -x qemu-system-x86 || true; } |
-        awk '/ -name tccp-/ && !/ -name tccp-00000000 / { print $1 }'
+    local launcher children=() pid words
+
+    launcher=$(process_pid "$1") || return 0
+    # pgrep would read the files of all processes. This list has no newline at its end, so read always fails.
+    read -ra children 2>/dev/null <"/proc/$launcher/task/$launcher/children" || true
+    for pid in "${children[@]}"; do
+        mapfile -d '' words 2>/dev/null <"/proc/$pid/cmdline" || continue
+        if [[ ${words[*]} == *' -name tccp-'* && ${words[*]} != *' -name tccp-00000000 '* ]]; then
+            printf '%s\n' "$pid"
+        fi
+    done
 }
 
 # The guest's own memory says so, which nobody but root can read, and only where PCRs protect nothing.
@@ -366,9 +375,10 @@ perimeter_enroll()
 }
 
 # A field of `tccpctl ... -o json`: perimeter_json FILTER ARGUMENTS...; empty when the question was not answered.
+# $TCCP_POLLING_CLIENT can name a faster build of tccpctl for these questions.
 perimeter_json()
 {
-    local filter=$1
+    local filter=$1 tool=${tool:-${TCCP_POLLING_CLIENT:-}}
 
     shift
     perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
@@ -377,7 +387,7 @@ perimeter_json()
 # The same of one member, over its local socket: perimeter_local_json NAME FILTER ARGUMENTS...
 perimeter_local_json()
 {
-    local name=$1 filter=$2
+    local name=$1 filter=$2 tool=${tool:-${TCCP_POLLING_CLIENT:-}}
 
     shift 2
     perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null

@@ -124,6 +124,10 @@ sessions_are_empty()
 {
     local name
 
+    # This is much cheaper than searching all processes for those of a session.
+    for name in "$@"; do
+        ! process_alive "$name" || return 1
+    done
     for name in "$@"; do
         [ -z "$(process_session "$name")" ] || return 1
     done
@@ -165,20 +169,21 @@ processes_end()
     [ ${#names[@]} = 0 ] || sessions_end "$process_end_s" "${names[@]}"
 }
 
-# An expensive question is asked less often after the first second: else waiting takes a whole core.
+# Each pause is a third of the time so far, from 0.05 to 0.5 s. Frequent attempts would take the processor from what is
+# awaited.
 wait_until()
 {
-    local wait_begun=${EPOCHREALTIME/[.,]/} wait_us=$(($1 * 1000000)) wait_asked wait_now wait_pause
+    local wait_begun=${EPOCHREALTIME/[.,]/} wait_limit_ms=$(($1 * 1000)) wait_ms wait_pause
 
     shift
-    until wait_asked=${EPOCHREALTIME/[.,]/} && "$@"; do
-        wait_now=${EPOCHREALTIME/[.,]/}
-        [ $((wait_now - wait_begun)) -lt "$wait_us" ] || return 1
-        wait_pause=0.05
-        [ $((wait_now - wait_begun)) -lt 1000000 ] || [ $((wait_now - wait_asked)) -lt 50000 ] || wait_pause=0.3
-        # Twenty attempts a second cost a tenth of a core, which what is awaited could use.
-        [ $((wait_now - wait_begun)) -lt 4000000 ] || wait_pause=0.3
-        sleep $wait_pause
+    until "$@"; do
+        wait_ms=$(((${EPOCHREALTIME/[.,]/} - wait_begun) / 1000))
+        [ "$wait_ms" -lt "$wait_limit_ms" ] || return 1
+        wait_pause=$((wait_ms / 3))
+        [ "$wait_pause" -ge 50 ] || wait_pause=50
+        [ "$wait_pause" -le 500 ] || wait_pause=500
+        printf -v wait_pause 0.%03d "$wait_pause"
+        sleep "$wait_pause"
     done
 }
 
