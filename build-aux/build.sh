@@ -3,10 +3,12 @@
 
 # Line numbers are enough for a backtrace, and full debug information slows down every compilation and link.
 # shellcheck disable=SC2034  # for the callers, which share one build directory
-BUILD_CFLAGS='-O2 -g1'
+BUILD_CFLAGS='-O2 -g1 -pipe'
 
 # A miss in the cache then costs no second run of the preprocessor. This needs the compiler's option -MD.
 export CCACHE_DEPEND=1
+# make starts a shell for each file, and configure would choose bash, which starts more slowly.
+export CONFIG_SHELL=/bin/sh
 
 # The compiler, through ccache where there is one.
 build_compiler()
@@ -114,4 +116,25 @@ build_git()
 build_has_commit()
 {
     [ -e "$top/.git" ] && build_git cat-file -e "$1^{commit}" 2>/dev/null
+}
+
+# build_changed_since COMMIT: prints the files that differ from that commit, whether they are committed or not.
+build_changed_since()
+{
+    build_git diff --name-only "$1" -- && build_git ls-files --others --exclude-standard
+}
+
+# Prints those of the files on standard input that a linter has to read. A release has passed all linters, so a plain
+# ./check leaves out the files that are the same as in the last one, unless the linters' settings have changed.
+build_files_to_lint()
+{
+    local release changed
+
+    if [ "${TCCP_CHECK_LEVEL:-all}" != all ] && release=$(tail -n 1 "$top/tests/support/releases" 2>/dev/null) &&
+        build_has_commit "$release" && changed=$(build_changed_since "$release") &&
+        ! grep -qE '(^|/)\.(clang-tidy|clang-format|shellcheckrc)$' <<<"$changed"; then
+        grep -xFf <(printf '%s\n' "$changed") || [ $? = 1 ]
+    else
+        cat
+    fi
 }

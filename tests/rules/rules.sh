@@ -3,6 +3,9 @@
 # and the build tree ($built), and by test_rules_bite.sh, which breaks them one by one.
 # shellcheck shell=bash disable=SC2154  # top and built are the caller's
 
+# shellcheck source=build-aux/build.sh
+. "${BASH_SOURCE[0]%/*}/../../build-aux/build.sh"
+
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
@@ -133,7 +136,7 @@ scripts()
 {
     local file
 
-    texts | while read -r file; do
+    texts | build_files_to_lint | while read -r file; do
         case $file in
         *.sh) printf '%s\n' "$file" ;;
         *.[ch] | *.md | *.mk | *.bats) ;;
@@ -441,7 +444,7 @@ rule_only_the_edges_name_a_vm_format()
 
 rule_clang_format()
 {
-    (cd "$top" && sources | xargs -r -d '\n' clang-format --dry-run 2>&1 |
+    (cd "$top" && sources | build_files_to_lint | xargs -r -d '\n' clang-format --dry-run 2>&1 |
         sed -n 's/^\([^ ]*:[0-9]*:[0-9]*\): .*clang-format.*/\1: not formatted/p' | sort -t: -k1,1 -u)
 }
 
@@ -491,9 +494,9 @@ rule_every_parser_is_fuzzed()
 {
     (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance)/.*\.h$' | xargs -r -d '\n' awk '
         /^[a-zA-Z]/ && match($0, /[a-z0-9_]+_(parse|decode|unpack)(_[a-z0-9_]+)?\(/) {
-            print FILENAME, substr($0, RSTART, RLENGTH - 1) }') | while read -r file function; do
-        grep -qsE "\b$function\b" "$top"/fuzz/*.c || printf '%s: %s is reached by no fuzz target\n' "$file" "$function"
-    done
+            print FILENAME, substr($0, RSTART, RLENGTH - 1) }') |
+        awk 'NR == FNR { named[$1]; next } !($2 in named) { print $1 ": " $2 " is reached by no fuzz target" }' \
+            <(echo && grep -ohsE '\w+' "$top"/fuzz/*.c) -
 }
 
 # Each header says first what it is for, and is guarded by its name. In lib/, whose headers are for others, each block
@@ -501,8 +504,14 @@ rule_every_parser_is_fuzzed()
 # function, and makers and enders of a type need no words.
 rule_headers_document_their_functions()
 {
-    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/.*\.h$' | while read -r header; do
-        awk '
+    (cd "$top" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/.*\.h$' |
+        xargs -r -d '\n' awk '
+            FNR == 1 {
+                first = commented = blank = 0
+                guard = toupper(FILENAME); sub(/.*\//, "", guard); gsub(/[-.]/, "_", guard)
+                unguarded[FILENAME] = guard
+            }
+            /^#ifndef / && $0 ~ "^#ifndef TCCP_([A-Z0-9]+_)*" guard "$" { delete unguarded[FILENAME] }
             FNR == 1 && !/^\/[*\/]/ { print FILENAME ":1: does not say first what it is for" }
             FILENAME !~ /^lib\// { next }
             /^[ \t]*$/ { if (commented > 0 && !blank) commented--; blank = 1; next }
@@ -514,11 +523,8 @@ rule_headers_document_their_functions()
             /^[a-zA-Z_].*[a-z0-9_]+\(/ && !/^(static|typedef|DEFINE_|extern "C"|#|_Static_assert)/ && !commented {
                 print FILENAME ":" FNR ": a function without a word of documentation"
                 commented = 2
-            }' "$header"
-        guard=$(basename "$header" .h | tr 'a-z-' 'A-Z_')_H
-        grep -qE "^#ifndef TCCP_([A-Z0-9]+_)*$guard\$" "$header" ||
-            printf '%s: its guard is not TCCP_..._%s\n' "$header" "$guard"
-    done)
+            }
+            END { for (header in unguarded) print header ": its guard is not TCCP_..._" unguarded[header] }')
 }
 
 # The build has already shown this for each header that some source includes first.
@@ -592,8 +598,8 @@ rule_no_assertion_is_ignored()
     texts | grep -E '^(tests|demo|guest)/(.*\.(bats|bash|sh)|system/[a-z_/]+)$' | grep -v '^tests/rules/' |
         while read -r file; do
             [[ $(head -n 1 "$top/$file") != '#!'*python* ]] || continue
-            shfmt --to-json --filename "$file" <"$top/$file"
-        done 2>&3 | gojq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
+            GOGC=off shfmt --to-json --filename "$file" <"$top/$file"
+        done 2>&3 | tr -d '\t\n' | GOGC=800 gojq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
 } 3>&1
 
 rule_scripts_pass_shellcheck()

@@ -20,6 +20,14 @@ rule_the_rules_name_what_exists()
     done
 }
 
+# Most rules start from one of these lists, so each is made only once.
+lists=$(mktemp -d)
+trap 'rm -rf "$lists"' EXIT
+for list in sources texts includes symbols; do
+    "$list" >"$lists/$list"
+    eval "$list() { cat \"\$lists/$list\"; }"
+done
+
 count=0
 for rule in $(declare -F | awk '{print $3}' | grep '^rule_'); do
     count=$((count + 1))
