@@ -126,14 +126,18 @@ prepare_plain()
     prepare build-tests build_tests "$build" "${programs[@]}"
 }
 
-# Fails if the part's tests could not be prepared.
+# part_test NUMBER RESULTS: fails if the part's tests could not be prepared.
 part_test()
 {
-    local number=$1 results=$part_results/$1 directory=$build programs built settings test_jobs=$test_jobs
+    local number=$1 results=$2 directory=$build programs built settings
+    # The long tests wait less than the others, so fewer run at a time.
+    local test_jobs=$((jobs < 8 ? jobs + 1 : 8))
+    # shellcheck disable=SC2034  # for run_tests
+    local repeat="./check --part $number"
 
     IFS=$'\t' read -ra settings <<<"${part_settings[number]}"
     local test_settings=("${test_settings[@]}" "${settings[@]}")
-    mapfile -t programs < <(part_programs "$number")
+    mapfile -t programs < <(part_programs "$number" | only_selected)
     case ${part_kinds[number]} in
     lint)
         [ -e "$results/clean" ] || stage lint "$top/build-aux/lint" || return 0
@@ -156,6 +160,24 @@ part_test()
     run_tests "part-$number" "$directory" "$results" "${programs[@]}"
 }
 
+# parts_run_selected NUMBER...: runs only the programs that the user has named. That says nothing about a whole part, so
+# the parts' results stay as they are.
+parts_run_selected()
+{
+    local number programs
+
+    stage build build_plain || return
+    mapfile -t programs < <(for number in "$@"; do part_programs "$number"; done)
+    all_selected_are_among "${programs[@]}" || return
+    for number in "$@"; do
+        [ -n "$(part_programs "$number" | only_selected)" ] || continue
+        rm -rf "$logs/part-$number"
+        progress_note "part-$number" began
+        part_test "$number" "$logs/part-$number" || fail "part $number could not be prepared"
+        progress_note "part-$number" ended
+    done
+}
+
 parts_run()
 {
     local number digest results start passed_before failed_before
@@ -169,7 +191,9 @@ parts_run()
         mkdir -p "$results"
         rm -f "$results/verdict"
         printf '%s\n' "$digest" >"$results/sources"
-        part_test "$number" || fail "part $number could not be prepared"
+        progress_note "part-$number" began
+        part_test "$number" "$results" || fail "part $number could not be prepared"
+        progress_note "part-$number" ended
         echo $((SECONDS - start)) >>"$results/seconds"
         printf '%d passed, %d failed in %d min\n' $((passed - passed_before)) $((failed - failed_before)) \
             $((($(paste -sd+ "$results/seconds") + 59) / 60)) >"$results/verdict"

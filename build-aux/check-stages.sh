@@ -1,7 +1,7 @@
 # The stages of ./check, and the summary of their results. Sourced by bash.
 #
 # A run counts as failed unless it sets finished=yes, so an interruption is never mistaken for a success.
-# shellcheck shell=bash disable=SC2154  # top, logs and level are the caller's
+# shellcheck shell=bash disable=SC2154  # top, logs, level and repeat are the caller's
 
 passed=0
 failed=0
@@ -25,6 +25,7 @@ summary()
 {
     local line
 
+    progress_end
     for line in "${background[@]}"; do
         kill -- "-$line" 2>/dev/null
     done
@@ -33,6 +34,7 @@ summary()
     for line in "${stage_times[@]}"; do
         printf '   %s\n' "$line"
     done
+    printf '   %-24s %4d s\n' total $SECONDS
     for line in "${skips[@]}"; do
         printf '   skipped: %s\n' "$line"
     done
@@ -50,6 +52,23 @@ skip()
     skips+=("$1")
 }
 
+# stage_run NAME COMMAND...: shows a failure at once, because the stage may be awaited only much later.
+stage_run()
+{
+    local log=$logs/$1.log status
+
+    "${@:2}" >"$log" 2>&1 </dev/null
+    status=$?
+    if [[ $status != @(0|77) && $1 != sudo ]]; then
+        {
+            printf 'FAILED %s\n' "$1"
+            grep -m 8 -E '(error|warning|undefined reference|cannot|\*\*\*)' "$log" || tail -n 8 "$log"
+            [ "$1" != lint ] || echo 'To repeat it: build-aux/lint FILE'
+        } | sed 's/^/   /'
+    fi
+    return $status
+}
+
 # stage_begin NAME COMMAND...: starts it in the background, with its output in a log.
 stage_begin()
 {
@@ -59,26 +78,26 @@ stage_begin()
 
     shift
     rm -f "$logs/$name.awaited"
-    "$@" >"$logs/$name.log" 2>&1 </dev/null &
+    stage_run "$name" "$@" &
     background[$name]=$!
 }
 
-# stage_end NAME: waits for it; shows what went wrong, and how long the wait was. Status 77 means that it was skipped.
+# stage_end NAME: waits for it, and records how long the wait was. Status 77 means that it was skipped.
 stage_end()
 {
     local name=$1 log=$logs/$1.log start=$SECONDS status
 
     printf '== %s\n' "$name"
     : >"$logs/$name.awaited"
+    progress_note "$name" began
     wait "${background[$name]}"
     status=$?
+    progress_note "$name" ended
     unset "background[$name]"
     stage_times+=("$(printf '%-24s %4d s' "$name" $((SECONDS - start)))")
     if [ $status = 77 ]; then
         skip "$name: $(tail -n 1 "$log")"
     elif [ $status != 0 ]; then
-        grep -m 8 -E '(error|warning|undefined reference|cannot|\*\*\*)' "$log" | sed 's/^/   /' ||
-            tail -n 8 "$log" | sed 's/^/   /'
         fail "$name (see build/check-logs/$name.log)"
     fi
     return $status
@@ -128,5 +147,8 @@ stage_count()
     while read -r line; do
         failures+=("${line/#not ok: /not ok: $name: }")
     done <<<"${results#*$'\n'}"
+    for line in "$@"; do
+        has_passed "$directory" "$line" || failures+=("To repeat it: $repeat $line")
+    done
     return 1
 }

@@ -7,9 +7,9 @@ fuzz=$build/fuzzers
 # A stage that has not ended by then is killed and counts as failed.
 stage_limit_s=5400
 jobs=$(build_cores)
-# Tests wait for leases, guests and elections as well as compute, so one more runs than there are cores. They also share
-# one disk, whose syncs have to end within a lease, so there are never more than eight.
-test_jobs=$((jobs < 8 ? jobs + 1 : 8))
+# Tests wait for leases, guests and elections as well as compute, so three more run than there are cores. They also
+# share one disk, whose syncs have to end within a lease, so there are never more than eight.
+test_jobs=$((jobs < 5 ? jobs + 3 : 8))
 # For test programs alone: the product is built before them, as it is shipped.
 test_build=(WERROR=-Werror UNIT_OPTIMIZE=-O0 LDFLAGS=-fuse-ld=gold)
 # NAME=VALUE for the environment of the tests, which sudo would drop.
@@ -19,11 +19,13 @@ mapfile -t user_settings < <(env | grep -E '^TCCP_(FUZZ_SECONDS|FAULT_RUNS|SCAN_
 test_settings+=("${user_settings[@]}")
 # Patterns of the test programs that cannot run here.
 left_out=()
+# Patterns of the test programs that the user has named. Without any, all are wanted.
+selected=()
 
 # --- lists ---
 
 # matching PATTERN...: prints the input's lines that match, in the order of the patterns. A pattern is a shell pattern
-# for a program's path, or for its name without directory and extension.
+# for a program's path, for a directory above it, or for its name with or without the extension.
 matching()
 {
     local pattern program programs
@@ -32,7 +34,9 @@ matching()
     for pattern in "$@"; do
         for program in "${programs[@]}"; do
             # shellcheck disable=SC2053  # it is a pattern
-            [[ $program != $pattern && ${program%.*} != */$pattern ]] || printf '%s\n' "$program"
+            if [[ /$program == */$pattern || ${program%.*} == */$pattern || $program == ${pattern%/}/* ]]; then
+                printf '%s\n' "$program"
+            fi
         done
     done | awk 'NF && !seen[$0]++'
 }
@@ -46,10 +50,35 @@ without()
     grep -vxFf <(echo && matching "$@" <<<"$programs") <<<"$programs"
 }
 
+# Prints the input's lines that the user wants to run, in their order.
+only_selected()
+{
+    local programs
+
+    programs=$(cat)
+    grep -xFf <(matching "${selected[@]:-*}" <<<"$programs") <<<"$programs"
+}
+
 # list tests|long-tests|test-programs
 list()
 {
     make -C "$build" -s "list-$1"
+}
+
+# all_selected_are_among PROGRAM...: a program that the user has named must not be left out silently.
+all_selected_are_among()
+{
+    local pattern
+
+    for pattern in "${selected[@]}"; do
+        [ -z "$(printf '%s\n' "$@" | matching "$pattern")" ] || continue
+        if [ -n "$(list tests | matching "$pattern")" ]; then
+            fail "this run does not include ${pattern@Q}; run ./check --all ${pattern@Q}"
+        else
+            fail "no test program matches ${pattern@Q}; make -sC build list-tests shows them"
+        fi
+        return 1
+    done
 }
 
 # --- builds ---
@@ -85,13 +114,10 @@ build_fuzzers()
 
 # --- running ---
 
-# Lets failures through at once, and a sign of life for every hundred cases that passed.
-progress()
+# Lets the reports of run-test through at once, and errors of make. Debian's awk would wait for a full buffer.
+show_reports()
 {
-    awk '
-        /^PASS: / { passed++; if (passed % 100 == 0) { printf "   %d passed so far\n", passed; fflush() } next }
-        /^(FAIL|ERROR|XPASS): / { print "   " $0; fflush(); next }
-        /^(make.*\*\*\*|.*error: |.*warning: )/ { if (errors++ < 20) { print "   " $0; fflush() } }'
+    LC_ALL=C stdbuf -oL sed -nE 's/^report: /   /p; /\[Makefile/!s/^make.*\*\*\*/   &/p'
 }
 
 # has_passed RESULTS PROGRAM
@@ -123,11 +149,12 @@ run_tests()
     if [ ${#wanted[@]} != 0 ]; then
         # What is built is the user's. Full disks, clocks, networks and VMs are tested as root.
         ! may_become_root || as=(sudo --)
-        "${as[@]}" env "TCCP_CHECK_LEVEL=$level" "TCCP_RESULTS=$results" "${test_settings[@]}" \
+        "${as[@]}" env "TCCP_CHECK_LEVEL=$level" "TCCP_RESULTS=$results" "TCCP_REPEAT=$repeat" \
+            "TCCP_EVENTS=$progress_events" "${test_settings[@]}" \
             timeout --foreground --kill-after=20 "$stage_limit_s" \
             make -C "$directory" -k -j"$test_jobs" "${test_build[@]}" "LOG_DRIVER=$top/build-aux/run-test" \
             check_PROGRAMS= check_LIBRARIES= check_DATA= "TESTS=${wanted[*]}" check-TESTS </dev/null 2>&1 |
-            tee "$logs/$name.log" | progress
+            tee "$logs/$name.log" | show_reports
         status=${PIPESTATUS[0]}
     fi
     [[ $status != @(124|137) ]] || fail "$name: stopped after $stage_limit_s s"

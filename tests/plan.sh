@@ -5,16 +5,16 @@
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
 # A plain ./check runs these under sanitizers, and does not build or run them a second time without.
-sanitized_tests=(disks lifecycle suspend recovery cluster cluster_backup nodeagent image_store scheduled ceph ec2
-    "${unit_tests[@]}")
+sanitized_tests=(ceph disks recovery lifecycle test_client image_store scheduled cluster suspend test_host ec2
+    test_registrant 'test_migration_link*' cluster_backup nodeagent "${unit_tests[@]}")
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
 memory_tests=(test_secrets_in_memory test_store)
 # The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
-first_tests=(closed_node quickstart faults clock migration_faults health sequences 'tests/system/*/[a-h]*' closed_quickstart
-    'tests/system/*.bats')
+first_tests=(closed_node tpm clock test_replica quickstart host_profile faults migration_faults health sequences
+    'tests/system/*/[a-m]*.bats' closed_iommu verity 'tests/system/*')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
-    closed_upgrade ssh_keys_upgrade teams_upgrade)
+    closed_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #

@@ -17,9 +17,9 @@ program() {
 project_make() {
     local name
 
-    mkdir -p bin build-aux tests/{support,unit,system}
+    mkdir -p bin build-aux tests/{durations,support,unit,system}
     cp "$TOP_SRCDIR/check" .
-    cp "$TOP_SRCDIR"/build-aux/{build.sh,check-*,run-test,count-results,show-failed,install-seaweedfs} build-aux
+    cp "$TOP_SRCDIR"/build-aux/{build.sh,check-*,run-test,watch-test,count-results,show-failed,install-seaweedfs} build-aux
     cp "$TOP_SRCDIR/tests/support/releases" tests/support
     for name in build-aux/{install-packages,build-release,lint}; do
         program "$name" </dev/null
@@ -57,6 +57,9 @@ part rest Second
 END
     printf 'It **really**\n[works](page.md).\n' >README.md
     printf 'It really works\n    system/two: it works\n' >tests/claims
+    printf '%s\n' 'build 60' 'tests/system/two 240' 'part-1 9000' 'part-2 9000' >tests/durations/all
+    head -n 2 tests/durations/all | tee tests/durations/fast >tests/durations/normal
+    sed -i 's/^progress_interval_s=.*/progress_interval_s=1/' build-aux/check-progress.sh
     autoreconf --install
 }
 
@@ -102,12 +105,68 @@ ran() {
 @test "a plain check runs tests in both builds, and fails if a claim's case is skipped" {
     checks 0 '3 passed, 0 failed'
     ran one,one,two
-    grep -e -j3 build/check-logs/tests/tests/unit/one.log
+    grep -e -j5 build/check-logs/tests/tests/unit/one.log
     sed -i 's/1\.\.1/1..2/' tests/system/two
     echo 'echo "ok 1 - another"; echo "ok 2 - it works # SKIP with --all"' >build/two
     sed -i 's/^It really works/It flies\n&/' tests/claims
     checks 1 '3 passed, 1 failed'
     [[ $output == *'"It flies" is not in the README'*'"It flies" has no case'*'has not passed: it works'* ]]
+}
+
+@test "it gives an estimate and its progress, and shows a failure while that program is still running" {
+    mkfifo build/gate
+    echo 'echo "not ok 1 - it breaks"; echo "# the reason"; cat gate' >build/two
+    program build-aux/lint <<<'echo "x.c: error: bad"; exit 1'
+    process_start check "${as_user[@]}" TCCP_CORES=2 ./check
+    wait_until 120 grep -x '   # the reason' "$run/check.log"
+    grep '^This should take about 5 minutes' "$run/check.log"
+    grep -x '   FAILED tests/system/two: 1 - it breaks' "$run/check.log"
+    grep -x '   To repeat it: ./check tests/system/two' "$run/check.log"
+    wait_until 120 grep -xE '   [2-9][0-9]% done, about .* left' "$run/check.log"
+    wait_until 120 grep -x '   x.c: error: bad' "$run/check.log"
+    : >build/gate
+    wait_until 120 sessions_are_empty check
+    [ "$(tail -n 1 "$run/check.log")" = '2 passed, 2 failed' ]
+    rm build/two
+    checks 0 '1 passed, 0 failed' tests/system/two
+    ran two
+}
+
+@test "a crash names the command that repeats it with the settings of its part, which leaves the part's result" {
+    echo 'kill -KILL $$' >build/two
+    checks 1 failed --part 1
+    [[ $output == *'about 3 hours'*$'FAILED tests/system/two\n   To repeat it: ./check --part 1 tests/system/two\n'* ]]
+    rm build/two
+    checks 0 '1 passed, 0 failed' --part 1 tests/system/two
+    ran 'two=a b'
+    checks 0 min --list --part 1
+    [[ $output != *' 0 failed'* ]]
+}
+
+@test "programs are chosen by name or directory, and one that cannot run is not left out silently" {
+    checks 0 '3 passed, 0 failed' one ./tests/system/
+    checks 1 '0 passed, 1 failed' two three
+    [[ $output == *"no test program matches 'three'"* ]]
+    checks 1 '0 passed, 1 failed' image_store_s3
+    [[ $output == *"run ./check --all 'image_store_s3'"* ]]
+    checks 1 '0 passed, 1 failed' --part 1 two three
+}
+
+@test "a plain check lints what differs from the last release, and everything after a change of the settings" {
+    # shellcheck source=build-aux/build.sh
+    . build-aux/build.sh
+    top=$PWD
+    touch same edited
+    git init -q
+    git add same edited
+    git -c user.name=test -c user.email=test@example.org commit -qm release
+    git rev-parse HEAD >>tests/support/releases
+    echo text | tee edited >added
+    files=$'added\nedited\nsame'
+    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$files")" = $'added\nedited' ]
+    [ "$(TCCP_CHECK_LEVEL=all build_files_to_lint <<<"$files")" = "$files" ]
+    touch .clang-tidy
+    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$files")" = "$files" ]
 }
 
 @test "a large machine runs eight tests at a time" {

@@ -64,6 +64,21 @@ is the_summary_says_why_a_program_failed "$(cd "$scratch" && awk -f "$top/build-
 not ok: FAIL: bad 2 - two
 #   expected: 3"
 
+# --- the estimate ---
+
+# estimate NOW EVENT...: for a build of ten minutes, and four programs of ten minutes, two at a time.
+estimate()
+{
+    awk -f "$top/build-aux/check-estimate" -v "now=$1" -v cores=2 -v jobs=2 <(printf '%s 600\n' build tests/{a,b,c,d}) \
+        <(printf '%s\n' "${@:2}")
+}
+
+is a_run_begins_with_the_recorded_time "$(estimate 0)" "0 30"
+is a_running_step_counts_in_part "$(estimate 360 'build began 0')" "20 24"
+is a_cached_build_does_not_shorten_the_tests "$(estimate 1 'build began 0' 'build ended 1')" "33 20"
+is a_slow_build_lengthens_the_tests "$(estimate 1320 'build began 0' 'build ended 1320')" "33 40"
+is the_last_program_runs_alone "$(estimate 600 {build,tests/{a,b,c}}{' began 0',' ended 600'})" "66 10"
+
 # --- cores ---
 
 # cores COUNT GIB [FILE CONTENT]...: build_cores on a machine of that size, with those files in /sys/fs/cgroup.
