@@ -76,8 +76,8 @@ struct vm_record {
     uint64_t applying_generation; /* of the grant that the launcher has now, or is about to get */
     uint64_t granted_generation;  /* of the last grant under which the guest was let run */
     uint64_t paused_generation;   /* at which the coordinator last had the guest frozen */
-    bool is_whole; /* its guest ran here, or all of its state came: there is something to lose */
-    bool was_running;   /* before its last step */
+    bool is_whole;    /* its guest ran here, or all of its state came: there is something to lose */
+    bool was_running; /* before its last step */
     bool was_shut_down; /* QEMU said that the guest asked for its end */
     enum record_outcome outcome;
     char detail[RECORD_DETAIL_SIZE];
