@@ -7,6 +7,9 @@ model=${TOP_SRCDIR:?}/tests/formal/ownership.pml
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 count=0
+# Compressed states take twice as long. The smaller bounds need 0.5 GB without that.
+compression=()
+[ "${TCCP_CHECK_LEVEL:-normal}" != all ] || compression=(-DCOLLAPSE)
 
 # verify OPTIMIZATION NAME [-D...]: prints what spin's verifier says.
 verify()
@@ -15,7 +18,7 @@ verify()
 
     shift 2
     mkdir -p "$folder" && cd "$folder" && spin -a "$@" "$model" 2>&1 &&
-        gcc -w "$optimization" -DSAFETY -DCOLLAPSE -o pan pan.c 2>&1 && ./pan -m200000 2>&1
+        gcc -w "$optimization" -DSAFETY "${compression[@]}" -o pan pan.c 2>&1 && ./pan -m200000 2>&1
 }
 
 result()
