@@ -74,6 +74,30 @@ void guest_files_seal(struct guest_files *files, const char *path)
     files->base_fd = copy_in_memory(files->base);
 }
 
+void guest_files_use_small(struct guest_files *files, const char *behavior)
+{
+    char command[300], path[96];
+
+    (void)snprintf(path, sizeof path, "%s/small.raw", files->folder);
+    (void)snprintf(
+        command, sizeof command,
+        "bash -c '. \"$TOP_SRCDIR/tests/system/vms/small_guest.bash\" && small_guest_build %s %s'",
+        behavior, path);
+    assert_int_equal(system(command), 0);
+    guest_files_seal(files, path);
+    (void)unlink(path);
+    files->boots_from_disk = true;
+}
+
+void guest_files_use_linux(struct guest_files *files)
+{
+    char path[600];
+
+    (void)snprintf(path, sizeof path, "%s/guest/demo/disk.raw", getenv("TOP_BUILDDIR"));
+    guest_files_seal(files, path);
+    files->boots_from_disk = false;
+}
+
 void guest_files_open(struct guest_files *files)
 {
     const char *source = getenv("TOP_SRCDIR"), *build = getenv("TOP_BUILDDIR");
@@ -88,9 +112,8 @@ void guest_files_open(struct guest_files *files)
     (void)snprintf(files->overlay, sizeof files->overlay, "%s/overlay.qcow2", files->folder);
     files->keys =
         (struct vm_keys){.base = view_string(base_key), .overlay = view_string(overlay_key)};
-    (void)snprintf(path, sizeof path, "%s/guest/demo/disk.raw", build);
     files->base_fd = -1;
-    guest_files_seal(files, path);
+    guest_files_use_linux(files);
     (void)snprintf(path, sizeof path, "%s/guest/demo/kernel", build);
     files->kernel_fd = copy_in_memory(path);
     (void)snprintf(path, sizeof path, "%s/guest/demo/initrd", build);

@@ -296,13 +296,14 @@ void node_vm_start(struct node_vm *vm, struct node *node, const struct guest_fil
         .generation = generation,
         .prepare_ms = PREPARE_MS,
         .is_incoming = is_incoming,
-        .machine = {.memory_mib = GUEST_MEMORY_MIB,
-                    .vcpus = 1,
-                    .has_kernel = true,
-                    .command_line = bytes_view(&files->command_line)},
+        .machine = {.memory_mib = GUEST_MEMORY_MIB, .vcpus = 1},
     };
     const int fds[] = {files->kernel_fd, files->initrd_fd};
 
+    if (!files->boots_from_disk) {
+        request.machine.has_kernel = true;
+        request.machine.command_line = bytes_view(&files->command_line);
+    }
     assert_ok(node_request(node, &request, fds));
     node_vm_open(vm, node, id, node->reply_fds, QMP_FRESH);
     assert_ok(node_vm_attach(vm, &request.machine, files));

@@ -90,7 +90,7 @@ struct node_vm {
     void *argument;
 };
 
-/* Starts QEMU (with kernel and initrd), attaches its disk. Not yet granted. */
+/* Starts QEMU and attaches its disk. Not yet granted. */
 void node_vm_start(struct node_vm *vm, struct node *node, const struct guest_files *files,
                    const struct digest *id, uint64_t generation, bool is_incoming);
 void node_vm_open(struct node_vm *vm, struct node *node, const struct digest *id,

@@ -6,6 +6,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     export perimeter_accelerator=tcg perimeter_unshared=yes perimeter_lease=15s
 }
 
@@ -13,7 +15,8 @@ setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 823000
-    customer_make
+    customer_user_make
+    small_guest_seal idle image
     customer vm launch "$perimeter/image" --name web --node n1 --require zone=n1 --wait
 }
 

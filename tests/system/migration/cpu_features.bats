@@ -8,6 +8,8 @@ load_support()
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_lease=12s perimeter_accelerator=tcg
     # QEMU's sandbox sees only /usr. The mount over this directory ends with the test's namespace.
     prefix=/usr/games
@@ -48,6 +50,7 @@ setup_file()
     perimeter_start n1
     perimeter_start n2
     customer_make
+    small_guest_seal idle small
     cat >"$perimeter/user-data" <<'END'
 #!/bin/sh
 # tccp.quiet
@@ -182,7 +185,7 @@ agent_restart()
     sed -i '/^migration-address/d; /^shared-directory/d' n2/nodeagent.conf
     agent_restart
     eventually 60 tc1 n2 -- node_has n2 '.storage == null'
-    customer vm launch image --name web --node n2 --wait
+    customer vm launch small --name web --node n2 --wait
     customer vm suspend web --wait
     node_has n2 'has("cpu_features") | not'
     qemu_install ,-adx,-movbe
@@ -196,11 +199,8 @@ agent_restart()
 }
 
 @test "a CPU level has a record too, and gets no more memory than it can address" {
-    local demo=$TOP_BUILDDIR/guest/demo
-
     customer vm stop web --force --wait
-    customer image seal "$demo/disk.raw" --out level --kernel "$demo/kernel" --initrd "$demo/initrd" \
-        --memory 96M --vcpu 1 --cpu x86-64-v2
+    small_guest_seal idle level --cpu x86-64-v2
     run -1 customer vm launch level --name level --memory 1024G
     [[ $output == *"x86-64-v2 can address at most 1009 GiB"* ]]
     customer vm launch level --name level --node n2 --wait

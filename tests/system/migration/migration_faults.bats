@@ -4,13 +4,15 @@
 # A test is a moment of the migration; in it, processes that take part are hit in turn. What holds a moment still is a
 # process that is stopped: coordinators that do not follow commit nothing, an agent that sleeps takes no decision.
 # With TCCP_CHECK_LEVEL=all every process is killed, and frozen and woken, at every moment. Otherwise a sample is
-# killed at the two moments at which both nodes have a QEMU.
+# killed at the two moments at which both nodes have a QEMU, and the guest is a boot sector instead of Linux.
 # Each test can run alone.
 
 load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_lease=8s
     perimeter_accelerator=tcg
 }
@@ -19,7 +21,12 @@ setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 941000
-    customer_make
+    if [ "${TCCP_CHECK_LEVEL:-}" = all ]; then
+        customer_make
+    else
+        customer_user_make
+        small_guest_seal filler image
+    fi
 }
 
 teardown_file() {

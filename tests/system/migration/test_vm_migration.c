@@ -11,10 +11,22 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-TESTS_HAVE(.before_all = pair_group_open, .after_all = pair_group_close, .before_each = pair_open,
-           .after_each = pair_close, .needs_root = true);
+static int open_with_linux(void **state)
+{
+    guest_files_use_linux(&((struct pair *)*state)->files);
+    return pair_open(state);
+}
 
-TEST(a_guest_goes_on_counting_where_it_was_migrated_to)
+static int open_with_small_guest(void **state)
+{
+    guest_files_use_small(&((struct pair *)*state)->files, "filler");
+    return pair_open(state);
+}
+
+TESTS_HAVE(.before_all = pair_group_open, .after_all = pair_group_close,
+           .before_each = open_with_small_guest, .after_each = pair_close, .needs_root = true);
+
+TEST_WITH(a_guest_goes_on_counting_where_it_was_migrated_to, open_with_linux, pair_close)
 {
     struct pair *pair = *state;
     unsigned before, after;

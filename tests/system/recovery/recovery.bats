@@ -6,6 +6,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_lease=20s
     perimeter_accelerator=tcg
     era_span=1000000000000
@@ -15,7 +17,8 @@ setup_file() {
     load_support
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 757000
-    customer_make
+    customer_user_make
+    small_guest_seal writer image
 }
 
 teardown_file() {

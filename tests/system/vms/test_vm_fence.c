@@ -11,8 +11,15 @@
 #include <string.h>
 #include <unistd.h>
 
-TESTS_HAVE(.before_all = world_group_open, .after_all = world_group_close,
-           .before_each = world_open, .after_each = world_close, .needs_root = true);
+static int group_open(void **state)
+{
+    assert_int_equal(world_group_open(state), 0);
+    guest_files_use_small(&((struct world *)*state)->files, "writer");
+    return 0;
+}
+
+TESTS_HAVE(.before_all = group_open, .after_all = world_group_close, .before_each = world_open,
+           .after_each = world_close, .needs_root = true);
 
 /* --- fences --- */
 

@@ -18,6 +18,7 @@ TEST(a_guest_that_is_let_run_without_a_grant_is_stopped_at_once)
 {
     struct world *world = *state;
 
+    guest_files_use_small(&world->files, "writer");
     world_start(world, 1);
     /* An agent that was taken over does not ask. */
     (void)node_vm_run(&world->vm, NULL);
@@ -28,6 +29,7 @@ TEST(a_guest_that_is_let_run_without_a_grant_is_stopped_at_once)
     /* The coordinator's word lets it go on. */
     assert_ok(world_grant(world, 1, WORLD_LONG_MS));
     (void)node_vm_wait_count(&world->vm, 1);
+    guest_files_use_linux(&world->files);
 }
 
 TEST(a_grant_of_an_older_generation_or_another_registration_lets_nothing_run)

@@ -6,6 +6,8 @@ load_support() {
     bats_require_minimum_version 1.5.0
     # shellcheck source=tests/system/support.bash
     . "$TOP_SRCDIR/tests/system/support.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_accelerator=tcg
 }
 
@@ -14,6 +16,7 @@ setup_file() {
     [ "$(id -u)" = 0 ] || return 0
     cluster_with_launchers 796000
     customer_make
+    small_guest_seal writer small
 }
 
 teardown_file() {
@@ -91,7 +94,7 @@ leader_and_agent_restart() {
 @test "a VM whose QEMU is killed is restarted, and after the next crash it waits" {
     local generation
 
-    customer vm launch image --name web --node n1 --may-migrate --after 1s --require zone=n1 --wait
+    customer vm launch small --name web --node n1 --may-migrate --after 1s --require zone=n1 --wait
     generation=$(web .generation)
     kill -KILL "$(perimeter_qemus n1)"
     eventually 30 n1 tc1 tc2 tc3 -- web_runs_after "$generation"
