@@ -39,7 +39,7 @@ backups_perimeter_make()
     cat >user-data <<'END'
 #!/bin/sh
 # tccp.quiet
-head -c 1048576 /dev/urandom >/run/random
+dd if=/dev/urandom of=/run/random bs=1M count=1 iflag=fullblock 2>/dev/null
 fill() {
     for i in $(seq "$1" $(($1 + $2 - 1))); do
         dd if=/run/random of=/dev/disk/by-id/virtio-data bs=1M seek="$i" conv=fsync 2>/dev/null
@@ -95,7 +95,8 @@ guest()
 # data_digest NAME: the guest's MD5 of the first 24 MiB of its data disk.
 data_digest()
 {
-    guest "$1" 'echo "digest=$(head -c 25165824 /dev/disk/by-id/virtio-data | md5sum)"'
+    # BusyBox's head would copy each byte separately, which takes seconds in an emulator.
+    guest "$1" 'echo "digest=$(dd if=/dev/disk/by-id/virtio-data bs=1M count=24 2>/dev/null | md5sum)"'
     customer vm log "$1" | grep -aoE 'digest=[0-9a-f]{32}' | tail -n 1 | cut -d= -f2
 }
 

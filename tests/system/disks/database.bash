@@ -19,14 +19,22 @@ image_make() {
 #!/bin/sh
 # tccp.quiet
 sql() {
-    /data/db/ld-linux* --library-path /data/db /data/db/sqlite3 -bail /data/rows.db 'pragma synchronous = extra' "\$@"
+    /data/db/ld-linux* --library-path /data/db /data/db/sqlite3 -bail \
+        -cmd 'pragma synchronous = extra' /data/rows.db "\$@"
 }
 sql 'create table if not exists rows (n integer primary key, mark text, filler blob)'
 echo "db: \$(sql 'pragma integrity_check' 'select count(*), coalesce(max(n), 0) from rows' | xargs) at boot"
+inserts() {
+    while [ ! -e /run/button ]; do
+        read -r size </sys/block/vda/size
+        echo "insert into rows (mark, filler) values ('$MARK', randomblob(3000));" || return
+        echo "select 'db: committed ' || last_insert_rowid() || ' of \$size sectors';"
+        read -r -t 0.3 _ <>/run/never # Its pace: a guest that never rests takes a core from the other tests.
+    done
+}
+# Starting a program is slow in an emulator, so one sqlite3 commits row after row. It ends at its first error.
 while [ ! -e /run/button ]; do
-    n=\$(sql "insert into rows (mark, filler) values ('$MARK', randomblob(3000)) returning n") &&
-        echo "db: committed \$n of \$(cat /sys/block/vda/size) sectors"
-    usleep 300000 # Its pace: a guest that never rests takes a core from the other tests.
+    inserts | sql
 done
 END
 }

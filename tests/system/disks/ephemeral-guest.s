@@ -32,8 +32,9 @@ read:   mov     $0x4200, %ax
         mov     $good, %si
         mov     $bad - good, %cx
         call    print
-        hlt                             # The host needs some time too.
+        .rept   pause                   # The test sets this number of timer ticks, of which a second has 18.
         hlt
+        .endr
         jmp     again
 failed: mov     $bad, %si
         mov     $boots - bad, %cx

@@ -58,7 +58,7 @@ setup_file() {
     perimeter_start n1
     perimeter_start n2
     customer_user_make
-    as --32 "$TOP_SRCDIR/tests/system/disks/ephemeral-guest.s" -o guest.o
+    as --32 --defsym pause=36 "$TOP_SRCDIR/tests/system/disks/ephemeral-guest.s" -o guest.o
     ld -m elf_i386 -Ttext 0x7c00 -e 0x7c00 --oformat binary guest.o -o raw
     truncate -s 1M raw
     perimeter_step customer image seal raw --out image --memory 32M --vcpu 1 --no-kernel-profile

@@ -73,8 +73,9 @@ END
 }
 
 @test "a guest that resets in a loop is reported as such, until it is stopped" {
+    # sti; mov cx, 10; hlt; loop to the hlt: it rests for half a second, or it would take a whole core.
     # mov al, 0xfe; out 0x64, al; jmp $: the keyboard controller resets the machine.
-    launch_sector looping b0fee664ebfe
+    launch_sector looping fbb90a00f4e2fdb0fee664ebfe
     eventually 120 n1 -- vm_has looping '.boot_condition == "reset-loop"'
     customer vm list | grep -q '^looping .*running .*resets in a loop'
     customer vm stop looping --force --yes --wait
