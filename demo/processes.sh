@@ -188,11 +188,13 @@ wait_until()
 }
 
 # Below the range from which the kernel takes ports for outgoing connections. Nobody listens on the port of a member that
-# was killed and will come back, so the tests of one build take theirs in turn, from a counter that they share.
+# was killed and will come back, so tests take theirs in turn, from a counter that they share. For root, all checkouts
+# on the machine share it, because two counters can run through the same ports at the same time.
 free_ports()
 (
     local count=$1 first=15000 range=15000 counter=${TOP_BUILDDIR:-/nonexistent}/last-port turn listening tries=0
 
+    [ ! -w /run ] || counter=/run/tccp-last-port
     { : >>"$counter"; } 2>/dev/null || counter=/dev/null
     exec 9<>"$counter"
     [ "$counter" = /dev/null ] || flock 9
