@@ -74,7 +74,8 @@ build_configure()
     if [ -f "$folder/Makefile" ]; then
         make -C "$folder" -s clean >/dev/null 2>&1 || true
     fi
-    (cd "$folder" && "$top/configure" -q CC="$(build_compiler)" CFLAGS="$flags" "$@") || return
+    # GNU ar writes the index of an archive itself.
+    (cd "$folder" && "$top/configure" -q CC="$(build_compiler)" RANLIB=: CFLAGS="$flags" "$@") || return
     printf '%s\n' "$wanted" >"$folder/.configured"
 }
 
@@ -88,12 +89,12 @@ build_unpack_dist()
     mkdir -p "$folder.new" && XZ_OPT=-0 make -C "$build" dist &&
         tar -x --strip-components=1 -f "$build"/tccp-*.tar.xz -C "$folder.new" || return
     find "$folder.new" \( -name '*.[ch]' -o -name '*.proto' \) -printf '%P\n' | while read -r file; do
-        if cmp -s "$folder/$file" "$folder.new/$file"; then
+        if [ -e "$folder/$file" ] && cmp -s "$folder/$file" "$folder.new/$file"; then
             touch -r "$folder/$file" "$folder.new/$file"
         else
-            touch "$folder.new/$file"
+            printf '%s\0' "$folder.new/$file"
         fi
-    done
+    done | xargs -0 -r touch
     rm -rf "$folder" && mv "$folder.new" "$folder"
 }
 

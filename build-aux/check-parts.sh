@@ -138,6 +138,7 @@ part_test()
     IFS=$'\t' read -ra settings <<<"${part_settings[number]}"
     local test_settings=("${test_settings[@]}" "${settings[@]}")
     mapfile -t programs < <(part_programs "$number" | only_selected)
+    # shellcheck disable=SC2034  # run_tests reads test_jobs
     case ${part_kinds[number]} in
     lint)
         [ -e "$results/clean" ] || stage lint "$top/build-aux/lint" || return 0

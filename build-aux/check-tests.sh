@@ -11,7 +11,7 @@ jobs=$(build_cores)
 # share one disk, whose syncs have to end within a lease, so there are never more than eight.
 test_jobs=$((jobs < 5 ? jobs + 3 : 8))
 # For test programs alone: the product is built before them, as it is shipped.
-test_build=(WERROR=-Werror UNIT_OPTIMIZE=-O0 LDFLAGS=-fuse-ld=gold)
+test_build=(WERROR=-Werror UNIT_OPTIMIZE=-O0 'LDFLAGS=-fuse-ld=gold -Wl,--build-id=none')
 # NAME=VALUE for the environment of the tests, which sudo would drop.
 test_settings=(ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1
     UBSAN_OPTIONS=print_stacktrace=1)

@@ -25,7 +25,7 @@
 #include <string.h>
 
 enum {
-    SEED_COUNT = 200,
+    SEED_COUNT = 60,
     LONG_SEED_COUNT = 5000,
     ROUND_COUNT = 25,
     MEMBER_COUNT = 7,

@@ -32,7 +32,7 @@ setup() {
     [ -z "$(ls n1/state/disks)" ]
     pool rbd export "$(vm_id db)" exported 2>/dev/null
     [ "$(du -k exported | cut -f 1)" -gt 100 ]
-    run -1 grep -qaF "$MARK" exported
+    run -1 env LC_ALL=C grep -qazF "$MARK" exported
     rm exported
 }
 
