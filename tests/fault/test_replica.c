@@ -184,11 +184,25 @@ TEST(one_way_cuts_end_with_one_leader)
     cluster_free(cluster);
 }
 
+/* Only the last member misses a leader after the usual time. The others would replace theirs after
+ * any stall of a busy machine, which a test of the term could not tell from a disturbance. */
+static struct cluster *cluster_with_one_impatient_member(void)
+{
+    static const char *const patient[] = {"trace=1", "election_timeout_ms=10000", NULL};
+    struct cluster *cluster = cluster_running(MEMBERS, patient);
+
+    member_kill(cluster, MEMBERS - 1);
+    cluster->members[MEMBERS - 1].options[1] = NULL;
+    member_start(cluster, MEMBERS - 1, NULL);
+    cluster_load(cluster, 100);
+    assert_consistent(cluster);
+    return cluster;
+}
+
 TEST(a_follower_that_returns_does_not_disturb)
 {
-    struct cluster *cluster = cluster_running(MEMBERS, traced);
-    unsigned leader = cluster_wait_leader(cluster, MEMBERS, WAIT_MS);
-    unsigned follower = (leader + 1) % MEMBERS;
+    struct cluster *cluster = cluster_with_one_impatient_member();
+    const unsigned leader = 0, follower = MEMBERS - 1;
     unsigned long long term;
 
     assert_true(member_ask_status(cluster, leader, WAIT_MS));
@@ -447,7 +461,7 @@ TEST(who_joins_is_sent_one_snapshot)
 
 TEST(a_removed_member_does_not_disturb)
 {
-    struct cluster *cluster = cluster_running(MEMBERS, traced);
+    struct cluster *cluster = cluster_with_one_impatient_member();
     unsigned long long term;
 
     assert_string_equal(member_change(cluster, 0, "remove", 3, ""), "OK");
