@@ -68,6 +68,6 @@ progress_end()
 {
     [ -n "$progress_reporter" ] || return 0
     kill -- "-$progress_reporter" 2>/dev/null
-    awk '$2 == "began" { began[$1] = $3 } $2 == "ended" && $3 > began[$1] + 1 { print $1, $3 - began[$1] }' \
+    awk '$2 == "began" { began[$1] = $3 } $2 == "ended" && $3 > began[$1] { print $1, $3 - began[$1] }' \
         "$progress_events" | LC_ALL=C sort >"$logs/durations"
 }

@@ -7,9 +7,9 @@ fuzz=$build/fuzzers
 # A stage that has not ended by then is killed and counts as failed.
 stage_limit_s=5400
 jobs=$(build_cores)
-# Tests wait for leases, guests and elections as well as compute, so three more run than there are cores. They also
-# share one disk, whose syncs have to end within a lease, so there are never more than eight.
-test_jobs=$((jobs < 5 ? jobs + 3 : 8))
+# Tests wait for leases, guests and elections as well as compute, so two more run than there are cores. They also share
+# one disk, whose syncs have to end within a lease, so there are never more than eight.
+test_jobs=$((jobs < 6 ? jobs + 2 : 8))
 # For test programs alone: the product is built before them, as it is shipped.
 test_build=(WERROR=-Werror UNIT_OPTIMIZE=-O0 'LDFLAGS=-fuse-ld=gold -Wl,--build-id=none')
 # NAME=VALUE for the environment of the tests, which sudo would drop.
@@ -130,7 +130,7 @@ has_passed()
 # cases. Those that have passed according to the directory RESULTS are only counted.
 run_tests()
 {
-    local name=$1 directory=$2 results=$3 start=$SECONDS program programs wanted=() as=() status=0
+    local name=$1 directory=$2 results=$3 start=$SECONDS program programs wanted=() built=() as=() status=0
 
     printf '== %s\n' "$name"
     mapfile -t programs < <(printf '%s\n' "${@:4}" | without "${left_out[@]}")
@@ -141,6 +141,8 @@ run_tests()
     for program in "${programs[@]}"; do
         has_passed "$results" "$program" && continue
         wanted+=("$program")
+        # If make examined a compiled program again, it would put off running it until all scripts had started.
+        [[ $program == *.* || ! -x $directory/$program ]] || built+=("-o$program")
         mkdir -p "$results/${program%/*}"
         rm -f "$results/${program%.*}".{log,trs}
     done
@@ -153,8 +155,8 @@ run_tests()
             "TCCP_EVENTS=$progress_events" "${test_settings[@]}" \
             timeout --foreground --kill-after=20 "$stage_limit_s" \
             make -C "$directory" -k -j"$test_jobs" "${test_build[@]}" "LOG_DRIVER=$top/build-aux/run-test" \
-            check_PROGRAMS= check_LIBRARIES= check_DATA= "TESTS=${wanted[*]}" check-TESTS </dev/null 2>&1 |
-            tee "$logs/$name.log" | show_reports
+            check_PROGRAMS= check_LIBRARIES= check_DATA= "TESTS=${wanted[*]}" "AM_MAKEFLAGS=${built[*]}" \
+            check-TESTS </dev/null 2>&1 | tee "$logs/$name.log" | show_reports
         status=${PIPESTATUS[0]}
     fi
     [[ $status != @(124|137) ]] || fail "$name: stopped after $stage_limit_s s"

@@ -375,10 +375,9 @@ perimeter_enroll()
 }
 
 # A field of `tccpctl ... -o json`: perimeter_json FILTER ARGUMENTS...; empty when the question was not answered.
-# $TCCP_POLLING_CLIENT can name a faster build of tccpctl for these questions.
 perimeter_json()
 {
-    local filter=$1 tool=${tool:-${TCCP_POLLING_CLIENT:-}}
+    local filter=$1
 
     shift
     perimeter_ctl "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null
@@ -387,7 +386,7 @@ perimeter_json()
 # The same of one member, over its local socket: perimeter_local_json NAME FILTER ARGUMENTS...
 perimeter_local_json()
 {
-    local name=$1 filter=$2 tool=${tool:-${TCCP_POLLING_CLIENT:-}}
+    local name=$1 filter=$2
 
     shift 2
     perimeter_local "$name" "$@" -o json --timeout 5s 2>/dev/null | jq -r "$filter" 2>/dev/null

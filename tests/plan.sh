@@ -11,7 +11,7 @@ sanitized_tests=(ceph disks recovery lifecycle test_client image_store scheduled
 memory_tests=(test_secrets_in_memory test_store)
 # The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
 first_tests=(closed_node tpm clock test_replica quickstart host_profile faults migration_faults health sequences
-    'tests/system/*/[a-m]*.bats' closed_iommu verity 'tests/system/*')
+    'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web verity 'tests/system/*')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
     closed_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade)
@@ -28,7 +28,7 @@ part lint "Linters, with their full analysis"
 part plain "Unit tests, rules, models and simulation" tests/{simulation,replay,formal,fault,rules}/'*' "${unit_tests[@]}"
 part sanitized "Unit tests under sanitizers" "${unit_tests[@]}"
 part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster cluster_backup nodeagent image_store \
-    backups scheduled vtpm tokens
+    backups scheduled vtpm tokens ceph ec2
 part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
 part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
 part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \

@@ -30,7 +30,7 @@ project_make() {
 echo "${0##*/}${SETTING:+=$SETTING}" >>"$TOP_SRCDIR/build/ran"
 echo 1..1
 [ ! -e "$TOP_SRCDIR/build/${0##*/}" ] || exec bash "$TOP_SRCDIR/build/${0##*/}"
-echo "ok 1 - it works with ${TCCP_WEED:-nothing} and$MAKEFLAGS"
+echo "ok 1 - it works with ${TCCP_WEED:-nothing} and $MFLAGS"
 END
     done
     cat >configure.ac <<'END'
@@ -105,7 +105,7 @@ ran() {
 @test "a plain check runs tests in both builds, and fails if a claim's case is skipped" {
     checks 0 '3 passed, 0 failed'
     ran one,one,two
-    grep -e -j5 build/check-logs/tests/tests/unit/one.log
+    grep -e -j4 build/check-logs/tests/tests/unit/one.log
     sed -i 's/1\.\.1/1..2/' tests/system/two
     echo 'echo "ok 1 - another"; echo "ok 2 - it works # SKIP with --all"' >build/two
     sed -i 's/^It really works/It flies\n&/' tests/claims

@@ -2,6 +2,8 @@
 # shellcheck shell=bash
 
 programs=${TOP_BUILDDIR:?}
+# shellcheck disable=SC2034  # perimeter_tool runs it in place of this build's client
+[ -z "${TCCP_PLAIN_CLIENT:-}" ] || tool=$TCCP_PLAIN_CLIENT
 
 # shellcheck source=demo/processes.sh
 . "${TOP_SRCDIR:?}/demo/processes.sh"

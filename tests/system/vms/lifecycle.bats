@@ -4,6 +4,8 @@
 # network: its own
 
 bats_require_minimum_version 1.5.0
+# Here the client runs under sanitizers too.
+unset TCCP_PLAIN_CLIENT
 # shellcheck source=tests/system/recovery/cluster_backup.bash
 . "$TOP_SRCDIR/tests/system/recovery/cluster_backup.bash"
 # shellcheck source=tests/system/keys/rotation.bash
