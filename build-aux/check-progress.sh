@@ -37,7 +37,7 @@ progress_report()
         read -r percent left < <(progress_estimate)
         [ "$percent" -lt "$shown" ] || shown=$percent
         line="   $shown% done, $left left"
-        [ "$line" = "$last" ] || printf '%s\n' "$line"
+        [ "$line" = "$last" ] || [ "$shown" = 0 ] || printf '%s\n' "$line"
         last=$line
     done
 }
@@ -48,17 +48,20 @@ progress_known_steps()
     awk '!/^#/ { print $1 }' "$top/tests/durations/$level"
 }
 
-# progress_begin STEP...: announces a run with these steps, and reports on it until progress_end.
+# progress_begin MESSAGE STEP...: announces a run with these steps, and reports on it until progress_end. The word TIME
+# in the message stands for the estimate. If the duration of no step is known, nothing is printed.
 progress_begin()
 {
     local left
     # The reporter gets a process group of its own, so that its sleep ends with it.
     local - && set -m
 
-    printf '%s\n' "$@" | awk 'NR == FNR { wanted[$1]; next } $1 in wanted' - "$top/tests/durations/$level" >"$progress_plan"
+    printf '%s\n' "${@:2}" |
+        awk 'NR == FNR { wanted[$1]; next } $1 in wanted' - "$top/tests/durations/$level" >"$progress_plan"
     : >"$progress_events"
+    [ -s "$progress_plan" ] || return 0
     read -r _ left < <(progress_estimate)
-    printf 'This should take %s, or less if the packages and the build are up to date.\n' "$left"
+    printf '%s\n' "${1/TIME/$left}"
     progress_report </dev/null &
     progress_reporter=$!
 }

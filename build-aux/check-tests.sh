@@ -73,9 +73,9 @@ all_selected_are_among()
     for pattern in "${selected[@]}"; do
         [ -z "$(printf '%s\n' "$@" | matching "$pattern")" ] || continue
         if [ -n "$(list tests | matching "$pattern")" ]; then
-            fail "this run does not include ${pattern@Q}; run ./check --all ${pattern@Q}"
+            fail "${pattern@Q} belongs to a longer run; ./check --all ${pattern@Q} runs only that"
         else
-            fail "no test program matches ${pattern@Q}; make -sC build list-tests shows them"
+            fail "${pattern@Q} is not a test program; make -sC ${build@Q} list-tests shows them"
         fi
         return 1
     done

@@ -144,12 +144,13 @@ ran() {
 }
 
 @test "programs are chosen by name or directory, and one that cannot run is not left out silently" {
-    checks 0 '3 passed, 0 failed' one ./tests/system/
-    checks 1 '0 passed, 1 failed' two three
-    [[ $output == *"no test program matches 'three'"* ]]
+    checks 64 "no test program matches 'three'" two three
+    [ ! -e build/Makefile ]
+    checks 0 '3 passed, 0 failed' one build/../tests//system/
+    [[ $output != *build-release* ]]
     checks 1 '0 passed, 1 failed' image_store_s3
-    [[ $output == *"run ./check --all 'image_store_s3'"* ]]
-    checks 1 '0 passed, 1 failed' --part 1 two three
+    [[ $output == *"./check --all 'image_store_s3' runs only that"* ]]
+    checks 1 '0 passed, 1 failed' --part 1 two image_store_s3
 }
 
 @test "a plain check lints what differs from the last release, and everything after a change of the settings" {
