@@ -225,7 +225,7 @@ logins_reach() {
     candidates_become n1.example
     process_signal bridge -STOP
     trait_add stranger CUSTOM_TCCP_GOOD
-    sleep 1.5
+    sleep 1.5 # Time is the subject here: the freeze has to outlast the interval.
     process_signal bridge -CONT
     candidates_become n1.example
     process_alive bridge
