@@ -17,13 +17,20 @@ void signing_free(struct signing *signing)
     root_files_free(&signing->files);
 }
 
+enum exit_code signing_key_path(const struct cli *cli, char ret_path[PATH_MAX])
+{
+    const char *key = option_value(cli, "key");
+
+    if (!key) {
+        return report_usage(cli, "--key is missing: the file of the key that signs");
+    }
+    return path_extend(&cli->client, key, "", ret_path);
+}
+
 enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing)
 {
     cli->client.quiet &= cli->assume_yes;
-    ret_signing->key_path = option_value(cli, "key");
-    if (!ret_signing->key_path) {
-        return report_usage(cli, "--key is missing: the file of the key that signs");
-    }
+    CLI_TRY(signing_key_path(cli, ret_signing->key_path));
     CLI_TRY(root_files_load(cli, ret_signing->key_path, &ret_signing->files));
     CLI_TRY(key_load(cli, ret_signing->key_path, &ret_signing->key));
     ret_signing->key_id = sha256(private_key_spki(ret_signing->key));

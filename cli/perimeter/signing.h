@@ -9,13 +9,17 @@
 
 /* Who signs, under which root. */
 struct signing {
-    const char *key_path;
+    char key_path[PATH_MAX]; /* From signing_key_path(). */
     struct private_key *key;
     struct digest key_id;
     struct root_files files;
 };
 void signing_free(struct signing *signing);
 DEFINE_OWN_VALUE(signing, signing_free)
+
+/* Says where the holder of --key keeps their files, without opening the key. The ledger is this
+ * path with a suffix, and the root and the images lie beside it. The path itself need not exist. */
+enum exit_code signing_key_path(const struct cli *cli, char ret_path[PATH_MAX]);
 
 /* Reads --key and the root beside it (or --root). Reports unknown-signer where the key is not in
  * force. Without --yes, it turns --quiet off, so that nobody confirms what they were not shown. */
