@@ -8,6 +8,7 @@
 #include "lib/perimeter/endorsement_request.h"
 #include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/recovery.h"
+#include "lib/perimeter/strict_mode.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -39,11 +40,13 @@ static void document_try(struct view input)
     struct endorsement endorsement;
     struct perimeter_root root;
     struct closed_members statement;
+    struct strict_statement strict;
     struct recovery recovery;
 
     (void)!signed_document_parse(input, &document, NULL);
     (void)!endorsement_parse(input, &endorsement, NULL);
     (void)!closed_members_parse(input, &statement, NULL);
+    (void)!strict_statement_parse(input, &strict, NULL);
     (void)!root_parse(input, &root, NULL);
     (void)!recovery_parse(input, &recovery, NULL);
 }

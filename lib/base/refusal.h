@@ -346,6 +346,7 @@ enum refusal_cause {
       "ETE's key holders")                                                                         \
     /* closed hosts */                                                                             \
     X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")      \
+    X(NOT_STRICT, "not-strict", UNTRUSTED, ASKER, "the conditions of strict mode are not met", "") \
     /* recoveries */                                                                               \
     X(DISK_MAY_EXIST, "disk-may-exist", FAILED, ASKER,                                             \
       "the disk would be blank, but may have data that a recovery has forgotten",                  \

@@ -28,4 +28,5 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/root.c %D%/root.h %D%/root_build.c %D%/root_private.h %D%/root_succession.c \
 	%D%/seed_shares.c %D%/seed_shares.h \
 	%D%/signed_document.c %D%/signed_document.h %D%/signed_document_make.c \
+	%D%/strict_mode.c %D%/strict_mode.h \
 	%D%/tpm_lock.c %D%/tpm_lock.h

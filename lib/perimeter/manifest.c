@@ -159,3 +159,13 @@ const char *manifest_node_attribute(const struct manifest_node *node, const char
     }
     return NULL;
 }
+
+bool manifest_policy_enforces_sets(const struct manifest_policy *policy)
+{
+    for (size_t i = 0; i < policy->reference_count; i++) {
+        if (!policy->references[i].staged) {
+            return true;
+        }
+    }
+    return false;
+}

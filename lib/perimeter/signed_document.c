@@ -14,6 +14,7 @@ static const struct {
     [DOCUMENT_SUCCESSION] = {"succession", "tccp-succession"},
     [DOCUMENT_RECOVERY] = {"recovery", "tccp-recovery"},
     [DOCUMENT_CLOSED_MEMBERS] = {"statement on closed members", "tccp-closed-members"},
+    [DOCUMENT_STRICT] = {"statement on strict mode", "tccp-strict-mode"},
 };
 
 const char *document_kind_name(enum document_kind kind)

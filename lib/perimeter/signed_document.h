@@ -1,6 +1,6 @@
 /*
- * Documents that the ETE signs: manifest, endorsement, succession, recovery, closed members
- * (docs/internals/protocol.md, sections 1 and 10).
+ * Documents that the ETE signs: manifest, endorsement, succession, recovery, closed members, strict
+ * mode (docs/internals/protocol.md, sections 1 and 10).
  *
  * Each signature is over the canonical input
  *
@@ -25,7 +25,8 @@ enum document_kind {
     DOCUMENT_ENDORSEMENT,
     DOCUMENT_SUCCESSION,
     DOCUMENT_RECOVERY,
-    DOCUMENT_CLOSED_MEMBERS
+    DOCUMENT_CLOSED_MEMBERS,
+    DOCUMENT_STRICT,
 };
 
 enum {
@@ -36,7 +37,7 @@ enum {
     SIGNED_DOCUMENT_SIZE_MAX = DOCUMENT_SIZE_MAX + 8 * 1024,
 };
 
-/* "manifest", "endorsement", "succession", "recovery", "statement on closed members". */
+/* Returns the name for messages, such as "manifest" or "statement on closed members". */
 const char *document_kind_name(enum document_kind kind);
 
 /* The canonical input that a signature of the document is over. */

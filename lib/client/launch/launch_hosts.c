@@ -46,16 +46,6 @@ static bool policy_has_nodes(const struct manifest *manifest, const struct manif
     return false;
 }
 
-static bool policy_enforces_sets(const struct manifest_policy *policy)
-{
-    for (size_t i = 0; i < policy->reference_count; i++) {
-        if (!policy->references[i].staged) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Only the manifest and the sets that it names by digest can show an ordinary node. An operator
  * who withholds a set therefore cannot turn the default off. */
 static enum exit_code nodes_examine(struct client_session *session, const struct manifest *manifest,
@@ -71,7 +61,7 @@ static enum exit_code nodes_examine(struct client_session *session, const struct
         if (!policy_has_nodes(manifest, policy)) {
             continue;
         }
-        has_ordinary = !policy_enforces_sets(policy);
+        has_ordinary = !manifest_policy_enforces_sets(policy);
         for (size_t at = 0; at < policy->reference_count && !has_ordinary; at++) {
             const struct manifest_reference *set = &policy->references[at];
             const bool has_expired = set->not_after_s != 0 && set->not_after_s < now_s();

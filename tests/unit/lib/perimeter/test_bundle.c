@@ -2,7 +2,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/crypto/x509.h"
-#include "lib/perimeter/closed_members.h"
+#include "lib/perimeter/strict_mode.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/perimeter.h"
@@ -321,4 +321,67 @@ TEST(a_statement_on_closed_members_holds_only_for_its_own_bundle)
     assert_string_equal(statement_verdict(&test, bundle, good, DOCUMENT_ENDORSEMENT, 3),
                         "bad-signature");
     assert_string_equal(statement_verdict(&test, bundle, good, kind, 3), "holds");
+}
+
+static const char *strict_verdict(const struct sample *test, const struct bundle *bundle,
+                                  struct strict_statement statement, enum document_kind kind,
+                                  unsigned signers)
+{
+    OWN(bytes) struct bytes document = {0}, bytes = {0};
+    enum strict_mode mode = STRICT_OFF;
+    struct refusal refusal = {0};
+    enum status status;
+
+    assert_ok(strict_statement_build(&statement, &document));
+    bytes = perimeter_test_sign(test->perimeter, kind, statement.scope.epoch, bytes_view(&document),
+                                signers);
+    status = strict_statement_check(bytes_view(&bytes), bundle, &mode, &refusal);
+    assert_true((strict_mode_require(bytes_view(&bytes), bundle, NULL) == STATUS_OK) ==
+                (mode == STRICT_ON));
+    return status == STATUS_OK ? strict_mode_name(mode) : refusal_name(refusal.code);
+}
+
+TEST(a_statement_on_strict_mode_holds_only_for_its_own_bundle_and_conditions)
+{
+    const enum document_kind kind = DOCUMENT_STRICT;
+    OWN(sample) struct sample test = sample_new();
+    OWN(bundle) struct bundle *bundle = NULL;
+    struct manifest_reference set = {.staged = true};
+    const struct manifest_policy closed = {.name = "a", .reference_count = 1, .references = &set};
+    struct strict_statement good, bad[4];
+
+    assert_ok(bundle_check_message(test.message, &test.expectation, &bundle, NULL));
+    good = (struct strict_statement){bundle_scope(bundle), endorsement_seed(&bundle->endorsement),
+                                     bundle->manifest->digest, false};
+    bundle->manifest->development = false;
+    bundle->manifest->nodes[0].policy = &closed;
+    set.staged = false;
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 3), "not-strict");
+    bundle->manifest->nodes[1].policy = &closed;
+    set.staged = true;
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 3), "not-strict");
+    set.staged = false;
+    bundle->manifest->development = true;
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 3), "not-strict");
+    bundle->manifest->development = false;
+    bundle->root.key_count = 4;
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 3), "not-strict");
+    bundle->root.key_count = 3;
+
+    bad[0] = bad[1] = bad[2] = bad[3] = good;
+    bad[0].scope.perimeter_id.bytes[0] ^= 1;
+    bad[1].scope.epoch--;
+    bad[2].seed.bytes[0] ^= 1;
+    bad[3].manifest.bytes[0] ^= 1;
+    for (size_t i = 0; i < ARRAY_SIZE(bad); i++) {
+        assert_string_equal(strict_verdict(&test, bundle, bad[i], kind, 3),
+                            i == 0 ? "wrong-perimeter" : "not-strict");
+    }
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 1), "too-few-signatures");
+    /* The two statements have the same bytes, so only the tag keeps them apart. */
+    assert_string_equal(strict_verdict(&test, bundle, good, DOCUMENT_CLOSED_MEMBERS, 3),
+                        "bad-signature");
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 3), "yes");
+    good.has_lapsed = true;
+    assert_string_equal(strict_verdict(&test, bundle, good, kind, 3), "lapsed");
 }
