@@ -34,6 +34,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT((image.nts.count > 0) == view_contains(input, "tccp.nts"));
         ASSERT(!strpbrk(image.nts.list, "\" #\n\033\233"));
         ASSERT(strlen(image.version) < sizeof image.version && !strpbrk(image.version, "\" \033"));
+        ASSERT((image.deviation_count > 0) == view_contains(input, "TCCP_DEVIATIONS"));
+        ASSERT(strlen(image.lock_sha256) == (image.release[0] ? 2 * SHA256_SIZE : 0));
+        for (unsigned i = 0; i < image.deviation_count; i++) {
+            ASSERT(image.release[0] && image.deviations[i][0]);
+            ASSERT(!strpbrk(image.deviations[i], "\", \n\033\233"));
+        }
     }
     if (drive_mark_parse(input, &mark) == STATUS_OK) {
         OWN(writer) struct writer again = writer_new(size);

@@ -57,6 +57,12 @@ static bool number_find(struct view text, const char *key, uint64_t *ret_number)
     return true;
 }
 
+static bool sha256_find(struct view text, const char *key, char *ret_hex)
+{
+    return word_find(text, key, ret_hex, 2 * SHA256_SIZE + 1) &&
+           strspn(ret_hex, DIGITS "abcdef") == 2 * SHA256_SIZE;
+}
+
 /* The pin may be absent, but a malformed one must not count as none. */
 static bool pin_find(struct view command_line, struct succession_pin *ret_pin)
 {
@@ -92,8 +98,7 @@ static bool nts_find(struct view command_line, struct nts_pin *pin)
         return true;
     }
     if (!word_find(command_line, "tccp.nts=", pin->list, sizeof pin->list) ||
-        !word_find(command_line, "tccp.nts_ca=", pin->ca_sha256, sizeof pin->ca_sha256) ||
-        strspn(pin->ca_sha256, DIGITS "abcdef") != sizeof pin->ca_sha256 - 1) {
+        !sha256_find(command_line, "tccp.nts_ca=", pin->ca_sha256)) {
         return false;
     }
     memcpy(list, pin->list, sizeof list);
@@ -104,6 +109,41 @@ static bool nts_find(struct view command_line, struct nts_pin *pin)
         }
     }
     return true;
+}
+
+/* A list that cannot be read must not count as a plain build. */
+static bool deviations_find(struct view os_release, struct image_identity *image)
+{
+    char list[sizeof image->deviations];
+
+    if (!view_contains(os_release, "TCCP_DEVIATIONS")) {
+        return true;
+    }
+    if (!word_find(os_release, "TCCP_DEVIATIONS=", list, sizeof list)) {
+        return false;
+    }
+    for (char *rest = list; rest; image->deviation_count++) {
+        const char *word = strsep(&rest, ",");
+        const size_t length = strspn(word, VALUE_CHARACTERS ":");
+
+        if (image->deviation_count == IMAGE_DEVIATION_COUNT_MAX || length == 0 ||
+            length >= IMAGE_DEVIATION_SIZE || word[length]) {
+            return false;
+        }
+        memcpy(image->deviations[image->deviation_count], word, length + 1);
+    }
+    return true;
+}
+
+static bool build_inputs_find(struct view os_release, struct image_identity *image)
+{
+    if (!view_contains(os_release, "TCCP_RELEASE") && !view_contains(os_release, "TCCP_LOCK") &&
+        !view_contains(os_release, "TCCP_DEVIATIONS")) {
+        return true;
+    }
+    return value_find(os_release, "TCCP_RELEASE=", image->release, sizeof image->release) &&
+           sha256_find(os_release, "TCCP_LOCK=", image->lock_sha256) &&
+           deviations_find(os_release, image);
 }
 
 static bool closes_kernel(struct view command_line)
@@ -129,6 +169,7 @@ enum status image_identity_parse(struct view os_release, struct view command_lin
         return STATUS_NOT_FOUND;
     }
     image.allows_early_dma = !value_is(command_line, "efi=", "disable_early_pci_dma");
+    image.allows_uncleared_memory = !value_is(command_line, "tccp.reset=", "clears_memory");
     if (!value_find(os_release, "VARIANT_ID=", image.variant, sizeof image.variant) ||
         !value_find(os_release, "VERSION_ID=", image.version, sizeof image.version) ||
         !number_find(os_release, "TCCP_TIME=", &image.time_s) ||
@@ -136,7 +177,7 @@ enum status image_identity_parse(struct view os_release, struct view command_lin
         !value_find(command_line, "tccp.perimeter=", perimeter, sizeof perimeter) ||
         perimeter_id_parse(perimeter, &image.perimeter_id) != STATUS_OK ||
         !pin_find(command_line, &image.succession_pin) || !nts_find(command_line, &image.nts) ||
-        !closes_kernel(command_line)) {
+        !build_inputs_find(os_release, &image) || !closes_kernel(command_line)) {
         return STATUS_MALFORMED;
     }
     *ret_identity = image;

@@ -4,13 +4,28 @@
 
 baseline=$TOP_SRCDIR/tests/vectors/boots/baseline
 firmware_log=$TOP_SRCDIR/tests/system/closed_hosts/firmware_log.py
+# shellcheck disable=SC2034  # for the tests
+image_nts="tccp.nts=time.test tccp.nts_ca=$(printf %064d 2)"
 
-# image_make FILE ROLE VERSION [PERIMETER [EPOCH]]
+# image_make FILE ROLE VERSION [PERIMETER [EPOCH]]: the labels are those of a plain build. These variables change them:
+#   image_release     another release; if it is empty, the labels are those of release 0.4
+#   image_deviations  words with commas between them
+#   image_words       further words for the command line, such as $image_nts
+#   image_without     a word that the command line lacks, such as tccp.reset=clears_memory
 image_make()
 {
+    local release=${image_release-0.5.0} words
+
+    words=$(grep -v '^#' "$TOP_SRCDIR/appliance/cmdline" | xargs)
     printf 'ID=tccp-%s\nVARIANT_ID=vm\nVERSION_ID=%s\nTCCP_TIME=1\n' "$2" "$3" >osrel
-    printf '%s tccp.perimeter=%s tccp.epoch=%s' "$(grep -v '^#' "$TOP_SRCDIR/appliance/cmdline" | xargs)" \
-        "${4:-$(cat id)}" "${5:-1}" >cmdline
+    if [ -n "$release" ]; then
+        printf 'TCCP_RELEASE=%s\nTCCP_LOCK=%064d\n' "$release" 1 >>osrel
+    else
+        words=${words/tccp.reset=clears_memory/}
+    fi
+    [ -z "${image_deviations:-}" ] || echo "TCCP_DEVIATIONS=$image_deviations" >>osrel
+    printf '%s tccp.perimeter=%s tccp.epoch=%s%s' "${words/${image_without:-}/}" "${4:-$(cat id)}" "${5:-1}" \
+        "${image_words:+ $image_words}" >cmdline
     echo osrel | cpio --quiet -o -H newc >initrd
     objcopy --add-section .osrel=osrel --change-section-vma .osrel=0x20000 \
         --add-section .cmdline=cmdline --change-section-vma .cmdline=0x30000 \

@@ -1,4 +1,4 @@
-/* Pins on their way from an image's command line to the services' configuration. */
+/* An image's build inputs, and its pins on their way to the services' configuration. */
 #include "lib/appliance/host_files.h"
 #include "lib/appliance/host_settings.h"
 #include "lib/appliance/init_link.h"
@@ -128,4 +128,58 @@ TEST(the_operator_can_neither_add_to_the_pinned_time_servers_nor_remove_them)
     assert_ok(host_files_render((struct view){record.data, record.size}, &image, NULL, chrony_check,
                                 &count, sentence));
     assert_int_equal(count, 2);
+}
+
+#define HEX "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define INPUTS "TCCP_RELEASE=0.5.0\nTCCP_LOCK=" HEX "\n"
+#define LABELS(lines) view_string("ID=tccp-node\nVARIANT_ID=a\nVERSION_ID=1\nTCCP_TIME=1\n" lines)
+
+TEST(partial_or_malformed_build_inputs_do_not_count_as_a_plain_build)
+{
+    const struct view wrong[] = {
+        LABELS("TCCP_RELEASE=0.5.0"),
+        LABELS("TCCP_LOCK=" HEX),
+        LABELS("TCCP_DEVIATIONS=a"),
+        LABELS("TCCP_RELEASE=\nTCCP_LOCK=" HEX),
+        LABELS("TCCP_RELEASE=0.5.0\nTCCP_LOCK=00"),
+        LABELS(INPUTS "TCCP_RELEASE=0.6.0"),
+        LABELS(INPUTS "TCCP_DEVIATIONS="),
+        LABELS(INPUTS "TCCP_DEVIATIONS=a,"),
+        LABELS(INPUTS "TCCP_DEVIATIONS=a\233b"),
+        LABELS(INPUTS "TCCP_DEVIATIONS=a\nTCCP_DEVIATIONS=b"),
+        LABELS(INPUTS "TCCP_DEVIATIONS=a,b,c,d,e,f,g,h,i"),
+        LABELS(INPUTS "TCCP_DEVIATIONS=0123456789abcde:" HEX),
+    };
+    struct image_identity image;
+
+    for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+        assert_status(image_identity_parse(wrong[i], COMMAND_LINE(""), &image), STATUS_MALFORMED);
+    }
+}
+
+TEST(an_image_names_its_release_its_lock_file_and_each_deviation)
+{
+    struct image_identity image;
+
+    assert_ok(image_identity_parse(LABELS(INPUTS), COMMAND_LINE(""), &image));
+    assert_string_equal(image.release, "0.5.0");
+    assert_string_equal(image.lock_sha256, HEX);
+    assert_int_equal(image.deviation_count, 0);
+    assert_ok(image_identity_parse(LABELS(INPUTS "TCCP_DEVIATIONS=lock:" HEX ",of-a-later-release"),
+                                   COMMAND_LINE(""), &image));
+    assert_int_equal(image.deviation_count, 2);
+    assert_string_equal(image.deviations[0], "lock:" HEX);
+    assert_string_equal(image.deviations[1], "of-a-later-release");
+}
+
+TEST(an_image_of_release_0_4_has_no_release_and_allows_uncleared_memory)
+{
+    struct image_identity image;
+
+    assert_ok(image_identity_parse(LABELS(""), COMMAND_LINE(""), &image));
+    assert_string_equal(image.release, "");
+    assert_true(image.allows_uncleared_memory);
+    assert_ok(
+        image_identity_parse(LABELS(INPUTS), COMMAND_LINE("tccp.reset=clears_memory"), &image));
+    assert_false(image.allows_uncleared_memory);
 }
