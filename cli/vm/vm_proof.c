@@ -21,6 +21,8 @@ static const struct column columns[] = {
     {"RESCUE IMAGE", "rescue_image", COLUMN_ALONE},
     {"PERSISTENT", "disk_lasts", 0},
     {"HOST PROFILE", "host_profile", 0},
+    {"ROLLBACK", "rollback", 0},
+    {"ROLLBACK SUSPECTED", "rollback_suspected_at", COLUMN_ALONE},
     {"DEVELOPMENT", "development", 0},
     {"AUDIT LEAF", "audit_leaf", 0},
     {"TREE SIZE", "tree_size", 0},
@@ -29,6 +31,14 @@ static const struct column columns[] = {
     {"PROOF", "proof", COLUMN_WIDE},
     {NULL, NULL, 0},
 };
+
+static const char *rollback_word(const struct launch_report *report)
+{
+    if (report->rollback_suspected_s != 0) {
+        return "suspected";
+    }
+    return report->rollback_excluded ? "none" : "unknown";
+}
 
 static struct value *proof_value(const struct verified_proof *proof)
 {
@@ -48,6 +58,8 @@ static struct value *proof_value(const struct verified_proof *proof)
     }
     value_set_bool(object, "disk_lasts", proof->has_persistent_disk);
     value_set_bool(object, "host_profile", report->closed_hosts);
+    value_set_string(object, "rollback", rollback_word(report));
+    value_set_time(object, "rollback_suspected_at", report->rollback_suspected_s);
     value_set_bool(object, "development", report->development);
     value_set_number(object, "audit_leaf", report->leaf_index);
     value_set_number(object, "tree_size", report->tree_size);

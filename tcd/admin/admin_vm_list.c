@@ -15,6 +15,7 @@
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rescue_run.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/nodes/node_server.h"
@@ -128,6 +129,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->vcpu_count = vm->vcpu_count;
     item->memory_size = vm->memory_size;
     item->changed_at_s = vm->changed_at_s;
+    item->rollback_suspected_at_s = rollback_suspected_s(admin_registry(session->admin), &vm->disk);
     item->detail = protobuf_string(observed.detail);
     /* The leader sees a lost connection long before the state shows a missed renewal. */
     if (observed.state == VM_RUNNING && !*item->detail && session->admin->node_server &&

@@ -552,7 +552,8 @@ void admin_vm_proof_get(struct admin_call *call)
     if (!vm) {
         return;
     }
-    if (launch_proofs_get(call->session->admin->reconciler->proofs, vm, &proof) != STATUS_OK) {
+    if (launch_proofs_get(call->session->admin->reconciler->proofs, vm,
+                          call->request->vm_proof_get->report_version, &proof) != STATUS_OK) {
         key_release_request_proof(call->session->admin->reconciler->keys, vm);
         refusal =
             vm->state == VM_STOPPED || vm->state == VM_DELETED

@@ -288,6 +288,9 @@ struct disk {
      * the VM's owners. All disks of a VM have the same. */
     uint64_t spare;
     struct vm_snapshots snapshots;
+    struct {
+        uint64_t made, accepted;
+    } marks; /* See rollback_marks.h. */
 
     /* The rest is zero for a boot disk. */
     struct bytes deed;   /* its key, for its owners; empty: it was removed */

@@ -139,6 +139,7 @@ enum status launch_record_prove(const struct launch_record *record,
     if (ret_verdict->report.development ||
         closed_members_check(bytes_view(&record->closed_members), bundle, NULL) != STATUS_OK) {
         ret_verdict->report.closed_hosts = false;
+        ret_verdict->report.rollback_excluded = false;
     }
     return STATUS_OK;
 }

@@ -1,5 +1,6 @@
 #include "lib/client/vm/vm_proof.h"
 
+#include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_folder.h"
 #include "lib/client/session/trust.h"
@@ -8,6 +9,22 @@
 #include "lib/protocol/vm/vm_keys.h"
 
 #include <stdio.h>
+
+static void warn_of_rollback(const struct client_context *client, const char *name,
+                             const struct launch_report *report)
+{
+    if (report->rollback_suspected_s != 0) {
+        client_alert(client, "vm-rollback-suspected",
+                     "%s may have lost changes and disk writes around %s, when the coordinator "
+                     "crashed, was rolled back or was recovered; check its data and settings",
+                     name, time_show(report->rollback_suspected_s).text);
+    } else if (report->closed_hosts && !report->rollback_excluded) {
+        client_warn(client, "vm-rollback-unknown",
+                    "the proof does not say whether %s was rolled back: that needs a VM of format "
+                    "4, and a proof that was made and fetched with release 0.5 or later",
+                    name);
+    }
+}
 
 static void warn(const struct client_context *client, const struct launch_record *record,
                  const struct launch_verdict *verdict)
@@ -25,6 +42,7 @@ static void warn(const struct client_context *client, const struct launch_record
         client_warn(client, "development-perimeter",
                     "%s runs in a DEVELOPMENT perimeter: its PCRs protect nothing", record->name);
     }
+    warn_of_rollback(client, record->name, &verdict->report);
     if (verdict->report.closed_hosts) {
         return;
     }
@@ -130,6 +148,7 @@ static enum exit_code fetch(struct client_session *session, const struct launch_
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     get.vm = protobuf_data(digest_view(&record->vm));
+    get.report_version = LAUNCH_REPORT_VERSION;
     CLIENT_TRY(session_ask(session, SESSION_READ, "get the proof",
                            ADMIN_REQUEST(vm_proof_get, &get), &response));
     if (response->vm_proof->proof.len > LAUNCH_PROOF_SIZE_MAX) {

@@ -60,6 +60,8 @@ enum status launch_report_make(const struct launch_report *report, const struct 
     message.host_profile = report->host_profile;
     message.closed_hosts = report->closed_hosts;
     message.development = report->development;
+    message.rollback_suspected_s = report->rollback_suspected_s;
+    message.rollback_excluded = report->rollback_excluded;
     message.leaf_index = report->leaf_index;
     message.tree_size = report->tree_size;
     message.root = protobuf_data(digest_view(&report->root));
@@ -100,6 +102,8 @@ static enum status report_parse(struct view document, struct launch_report *repo
     report->host_profile = message->host_profile;
     report->closed_hosts = message->closed_hosts;
     report->development = message->development;
+    report->rollback_suspected_s = message->rollback_suspected_s;
+    report->rollback_excluded = message->rollback_excluded;
     report->leaf_index = message->leaf_index;
     report->tree_size = message->tree_size;
     return STATUS_OK;

@@ -15,6 +15,7 @@
 enum {
     LAUNCH_PROOF_SIZE_MAX = 16 * 1024,
     LAUNCH_PROOF_LEAF_SIZE_MAX = 4096,
+    LAUNCH_REPORT_VERSION = 1, /* Clients before release 0.5 read only version 0. */
 };
 
 /* What the MAC is over, and the report repeats. */
@@ -40,6 +41,10 @@ struct launch_report {
     bool closed_hosts; /* replaces host_profile, which nobody believes (ADR 73) */
     uint64_t leaf_index, tree_size;
     struct digest root;
+
+    /* The rest needs version 1. If it is left out, nothing is known about it. */
+    uint64_t rollback_suspected_s; /* when the VM last may have been set back, or 0 */
+    bool rollback_excluded;        /* The members would know of a rollback, and know of none. */
 };
 WARN_UNUSED enum status launch_report_make(const struct launch_report *report,
                                            const struct scope *scope, const struct signer *tc_sign,

@@ -635,6 +635,7 @@ struct command {
             uint64_t node, start_generation; /* VM_LOCATED; the second also with `rescue` */
             struct view rescue;              /* RESTART_AUTHORIZED */
             struct digest rescue_image;      /* likewise */
+            bool accepts_rollback;           /* RESTART_AUTHORIZED, DISK_ATTACHED */
             struct vm_hardware hardware;     /* VM_LOCATED */
             uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
             uint64_t reboot_number;          /* VM_REBOOTED */

@@ -61,6 +61,7 @@ enum {
     LEVEL_LATE_ATTACH = 8,    /* a suspension gives up the attachment that it has overtaken */
     LEVEL_FINAL_STOPS = 8,    /* a VM that was asked to stop does not revert to another copy */
     LEVEL_BEGUN_RESTORES = 8, /* the snapshot of an interrupted restore cannot be deleted */
+    LEVEL_ROLLBACK_MARKS = 9, /* VMs and disks record which rollbacks came before them */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
     LEVEL_LATEST = 9,         /* that this version knows */
 };

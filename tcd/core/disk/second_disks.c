@@ -13,6 +13,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/vms.h"
 
 #include <inttypes.h>
@@ -100,6 +101,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
     disk->vm_id = vm->id;
     disk->may_have_discards |= guest_format_has(vm->guest_version, FEATURE_DISCARD);
     disk->hosts = hosts_of(vm);
+    rollback_mark_attached(vm, disk);
     disk->key_box = state_copy(key_box);
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");
@@ -156,6 +158,7 @@ static struct disk *make(struct registry *registry, struct vm *vm, const struct 
         .owners = disk_owners_of(wanted->owner_list),
     };
     memcpy(disk->storage, vm->disk.storage, sizeof disk->storage);
+    rollback_mark_new(registry, disk);
     second_disk_insert(registry, disk);
     attach(registry, disk, vm, wanted->key_box);
     return disk;

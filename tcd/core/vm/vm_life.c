@@ -26,6 +26,7 @@
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -135,6 +136,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->release_count = 1;
     guest_launch(registry, vm, &command->launch_authorized.guest);
     disk_launch(vm, node);
+    rollback_mark_new(registry, &vm->disk);
     ownership_note_action(registry, vm, ACTION_START);
     vm_insert(registry, vm);
     vm_set_owner(registry, vm, place_of(node));

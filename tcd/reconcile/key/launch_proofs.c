@@ -6,6 +6,7 @@
 #include "lib/protocol/order/launched.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/rescue_boot.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/reconcile/base/record_map.h"
 
 #include <stdlib.h>
@@ -218,8 +219,19 @@ static bool runs_on_closed_hosts(const struct launch_proofs *proofs, const struc
                                 in_force->bundle, NULL) == STATUS_OK;
 }
 
+/* Older clients refuse these fields. They stay unset where there is nothing to say, so that those
+ * clients can still verify an ordinary VM's proof that a newer one has saved. */
+static void report_add_version_1(const struct registry *registry, const struct vm *vm,
+                                 struct launch_report *report)
+{
+    report->rollback_suspected_s = rollback_suspected_s(registry, &vm->disk);
+    /* This format shows that the members have recorded their suspicions since the launch. */
+    report->rollback_excluded = report->closed_hosts && report->rollback_suspected_s == 0 &&
+                                vm->guest_version >= GUEST_VERSION_INTEGRITY;
+}
+
 enum status launch_proofs_get(const struct launch_proofs *proofs, const struct vm *vm,
-                              struct bytes *ret_proof)
+                              uint32_t report_version, struct bytes *ret_proof)
 {
     const struct proof_record *record = record_map_find(proofs->records, &vm->id);
     struct signer signer = keyring_signer(proofs->context->keyring);
@@ -233,6 +245,9 @@ enum status launch_proofs_get(const struct launch_proofs *proofs, const struct v
     content = record->report;
     content.closed_hosts =
         key_release_needs_closed_hosts(proofs->keys, vm) && runs_on_closed_hosts(proofs, vm);
+    if (report_version >= 1) {
+        report_add_version_1(context_registry(proofs->context), vm, &content);
+    }
     TRY(launch_report_make(&content, authority_scope(proofs->context->keyring->authority), &signer,
                            &report));
     return launch_proof_make(

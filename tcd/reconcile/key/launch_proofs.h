@@ -17,6 +17,6 @@ void launch_proofs_receive(struct launch_proofs *proofs, const struct node *node
                            struct view message);
 /* Returns STATUS_NOT_READY until the VM's node has answered this leader. */
 WARN_UNUSED enum status launch_proofs_get(const struct launch_proofs *proofs, const struct vm *vm,
-                                          struct bytes *ret_proof);
+                                          uint32_t report_version, struct bytes *ret_proof);
 
 #endif
