@@ -251,3 +251,17 @@ enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
     }
     return output_object(cli, object, done_columns);
 }
+
+void note_lines(const struct cli *cli, struct view text)
+{
+    struct reader reader = reader_of(text);
+
+    while (reader.left > 0) {
+        const uint8_t *end = memchr(reader.at, '\n', reader.left);
+        const struct view line =
+            reader_view(&reader, end ? (size_t)(end - reader.at) : reader.left);
+
+        note(cli, "%.*s", (int)line.size, (const char *)line.data);
+        (void)reader_view(&reader, end ? 1 : 0);
+    }
+}

@@ -47,6 +47,9 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
 /* Text as it is (a manifest, a difference); with -o json or yaml under this key of an object. */
 enum exit_code output_text(const struct cli *cli, const char *key, struct view text);
 
+/* Shows a text of any length on standard error. A single note would be cut off. */
+void note_lines(const struct cli *cli, struct view text);
+
 /* What the coordinator says of a change that it carried out. */
 enum exit_code done_show(const struct cli *cli, const Tccp__Done *done);
 

@@ -148,7 +148,7 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
     if (manifest_diff(before, after, &changes) != STATUS_OK) {
         return report_status(cli, "compare the manifests", STATUS_NO_MEMORY);
     }
-    note(cli, "%.*s", (int)changes.size, (const char *)changes.data);
+    note_lines(cli, bytes_view(&changes));
     lets_in = policy_end_review(after, manifest_policy_by_name(after, policy), before, draft->path,
                                 warnings);
     warnings_note(cli, warnings);
