@@ -104,6 +104,12 @@ cli_libcli_a_SOURCES = \
 	%D%/image/image.c %D%/image/image.h \
 	%D%/image/image_platform.c %D%/image/image_platform.h \
 	%D%/image/image_store.c \
+	%D%/inventory/allowance.c %D%/inventory/allowance.h \
+	%D%/inventory/hardware_needs.c %D%/inventory/hardware_needs.h \
+	%D%/inventory/inventory.c %D%/inventory/inventory.h \
+	%D%/inventory/inventory_files.c %D%/inventory/inventory_files.h \
+	%D%/inventory/inventory_text.c %D%/inventory/inventory_text.h \
+	%D%/inventory/trusted_boot.c %D%/inventory/trusted_boot.h \
 	%D%/net/network.c %D%/net/network.h \
 	%D%/node/node.c %D%/node/node.h \
 	%D%/node/node_commands.h \
@@ -119,6 +125,8 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/ete_approve.c \
 	%D%/perimeter/ete_backup.c %D%/perimeter/ete_backup.h \
 	%D%/perimeter/ete_endorse.c \
+	%D%/perimeter/ete_inventory.c \
+	%D%/perimeter/inventory_review.c %D%/perimeter/inventory_review.h \
 	%D%/perimeter/ete_recover.c \
 	%D%/perimeter/recovery_review.c %D%/perimeter/recovery_review.h \
 	%D%/perimeter/ete_sign.c \

@@ -25,9 +25,15 @@ closed_wrappers()
     : >"$perimeter/build-options"
     cat >"$perimeter/bin/tccpctl" <<END
 #!/bin/bash
+# The holders of a demo accept that its images are not plain builds.
+if [[ " \$* " =~ ^\ ete\ (sign|endorse|approve)\ .*--key[\ =]([^\ ]+) ]]; then
+    mapfile -t deviations < <(find ${perimeter@Q}/desk/ -name '*.root' -prune -o -name '*.deviations' -exec cat {} + |
+        sort -u)
+    "\$0" ete inventory --key "\${BASH_REMATCH[2]}" --quiet "\${deviations[@]/#/--deviation=}" >/dev/null 2>&1
+fi
 case "\$1 \$2" in
 'ete init' | 'ete new-key' | 'user new') set -- "\$@" --no-passphrase ;;
-'ete sign' | 'ete endorse' | 'ete approve' | 'ete recover') set -- "\$@" --yes ;;
+'ete sign' | 'ete endorse' | 'ete approve' | 'ete inventory' | 'ete recover') set -- "\$@" --yes ;;
 'perimeter apply' | 'host update' | 'cluster rotate') set -- "\$@" --yes ;;
 'site apply') set -- "\$@" --yes ;;
 esac

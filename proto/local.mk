@@ -7,6 +7,7 @@ PROTO_SCHEMAS = \
 	proto/ec2.proto \
 	proto/health.proto \
 	proto/host.proto \
+	proto/inventory.proto \
 	proto/member.proto \
 	proto/node.proto \
 	proto/perimeter.proto \

@@ -10,11 +10,11 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/perimeter/closed_members.h"
-#include "lib/predict/pe_image.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define HINT_JOIN                                                                                  \
@@ -27,7 +27,7 @@ void closed_review_free(struct closed_review *review)
     bytes_free(&review->ledger);
     digest_set_free(&review->policies);
     digest_set_free(&review->checked);
-    closed_firmware_free(&review->firmware);
+    inventory_review_free(&review->inventory);
 }
 
 static enum exit_code object_to(const struct closed_review *review, struct refusal refusal,
@@ -93,130 +93,14 @@ static enum exit_code policies_list(struct closed_review *review)
     return digest_keep(review->cli, &review->policies, &members);
 }
 
-/* The earliest epoch since which all have been closed, as far as this holder knows or vouches. */
-static enum exit_code first_closed_epoch(const struct closed_review *review, uint64_t *ret_epoch)
-{
-    const struct view ledger = bytes_view(&review->ledger);
-    uint64_t epoch = review->manifest->epoch;
-    unsigned vouched = 0;
-
-    CLI_TRY(option_count(review->cli, "closed-since", UINT32_MAX, &vouched));
-    while (ledger_has(ledger, LEDGER_CLOSED, epoch - 1, NULL) ||
-           (vouched != 0 && epoch > vouched &&
-            !ledger_has(ledger, LEDGER_ENDORSEMENT, epoch - 1, NULL))) {
-        epoch--;
-    }
-    *ret_epoch = epoch;
-    return EXIT_DONE;
-}
-
-static enum status image_check(struct view file, const struct manifest *manifest,
-                               uint64_t first_closed, struct closed_image *image,
-                               struct refusal *refusal)
-{
-    const enum status status = closed_image_open(file, image, refusal);
-
-    if (status == STATUS_NOT_FOUND) {
-        return refuse(refusal, REFUSAL_NOT_CLOSED, "it is not the image of a closed host");
-    }
-    TRY(status);
-    if (!digest_equal(&image->identity.perimeter_id, &manifest->perimeter_id)) {
-        return refuse(refusal, REFUSAL_NOT_CLOSED, "it was built for another perimeter");
-    }
-    /* Whoever has an older seed could hand such a host a file system of their own. Only a node's
-     * volume has to outlive a rotation, and only if it comes from a closed epoch. */
-    if (image->identity.epoch_min > manifest->epoch ||
-        image->identity.epoch_min <
-            (image->identity.role == IMAGE_NODE ? first_closed : manifest->epoch)) {
-        return refuse(
-            refusal, REFUSAL_NOT_CLOSED,
-            "it was built for epoch %" PRIu64 ", and the manifest has epoch %" PRIu64 "%s",
-            image->identity.epoch_min, manifest->epoch,
-            image->identity.role == IMAGE_NODE && image->identity.epoch_min < manifest->epoch
-                ? "; if no epoch since then was open, add --closed-since, because a later image "
-                  "refuses the nodes' volumes"
-                : "");
-    }
-    return STATUS_OK;
-}
-
-static enum exit_code image_pin_review(const struct closed_review *review, const char *path,
-                                       const struct succession_pin *pin)
-{
-    const struct perimeter_root *root = &review->signing->files.root;
-    struct refusal refusal;
-
-    if (root_check_pin(root, pin, "the image's", &refusal) != STATUS_OK) {
-        return report_about(review->cli, "approve", path, STATUS_REFUSED, &refusal);
-    }
-    /* This is no refusal, because the running images must stay allowed during an update. */
-    if (pin->number < root->succession) {
-        client_alert(&review->cli->client, "succession-unpinned",
-                     "%s does not pin succession %" PRIu64
-                     ", so its hosts trust retired keys when they boot; build the next image with "
-                     "--succession",
-                     path, root->succession);
-    }
-    return EXIT_DONE;
-}
-
-static void nts_show(const struct cli *cli, const struct nts_pin *pin)
-{
-    if (pin->count == 0) {
-        note(cli, "  It pins no NTS servers, so the operator sets its date.");
-    } else {
-        note(cli, "  NTS servers %s\n  NTS CA SHA-256 %s", pin->list, pin->ca_sha256);
-    }
-}
-
-static enum exit_code image_review(struct closed_review *review, const char *path)
-{
-    struct closed_image *image = review->images + review->image_count;
-    struct refusal refusal = {.code = REFUSAL_NONE};
-    OWN(bytes) struct bytes file = {0};
-    uint64_t first_closed;
-    enum status status;
-
-    CLI_TRY(first_closed_epoch(review, &first_closed));
-    if (review->image_count == REVIEW_IMAGE_COUNT_MAX) {
-        return report_usage(review->cli, "give at most %d images", REVIEW_IMAGE_COUNT_MAX);
-    }
-    CLI_TRY(file_load(&review->cli->client, path, PE_IMAGE_SIZE_MAX, &file));
-    status = image_check(bytes_view(&file), review->manifest, first_closed, image, &refusal);
-    if (status != STATUS_OK) {
-        return report_about(review->cli, "approve", path, status, &refusal);
-    }
-    CLI_TRY(image_pin_review(review, path, &image->identity.succession_pin));
-    if (image->identity.allows_early_dma) {
-        client_alert(&review->cli->client, "early-dma",
-                     "%s lets devices use DMA before the IOMMU is set up; unless the firmware "
-                     "prevents that, a hostile card could change the kernel",
-                     path);
-    }
-    review->image_count++;
-    note(review->cli,
-         "%s: %s image %s, variant %s. Compare with your own build:\n  Authenticode SHA-256 %s",
-         path, image_role_name(image->identity.role), image->identity.version,
-         image->identity.variant, hex_digest(&image->digest).text);
-    nts_show(review->cli, &image->identity.nts);
-    return EXIT_DONE;
-}
-
-static bool has_image(const struct closed_review *review, enum image_role role)
-{
-    for (size_t i = 0; i < review->image_count; i++) {
-        if (review->images[i].identity.role == role) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static struct closed_hosts hosts_of(const struct closed_review *review)
 {
-    return (struct closed_hosts){review->images, review->image_count, &review->firmware};
+    const struct inventory_review *given = &review->inventory;
+
+    return (struct closed_hosts){given->images, given->image_count, &given->firmware};
 }
 
+/* Outside a closed epoch, a claim to the host profile is checked only against the given images. */
 static enum exit_code set_review(struct closed_review *review, const char *path)
 {
     const struct closed_hosts hosts = hosts_of(review);
@@ -229,7 +113,7 @@ static enum exit_code set_review(struct closed_review *review, const char *path)
     if (digest_is_zero(&set->host_profile) || digest_set_has(&review->checked, &set->digest)) {
         return digest_keep(review->cli, &review->checked, &set->digest);
     }
-    if (host_profile_holds(set) && !has_image(review, IMAGE_NODE)) {
+    if (host_profile_holds(set) && !inventory_review_was_given(&review->inventory, IMAGE_NODE)) {
         client_alert(&review->cli->client, "profile-unchecked",
                      "%s claims the host profile; --image checks that claim", path);
         return EXIT_DONE;
@@ -300,19 +184,14 @@ static enum exit_code statement_adopt(struct closed_review *review, const char *
     return EXIT_DONE;
 }
 
-static enum exit_code inputs_review(struct closed_review *review)
+static enum exit_code sets_review(struct closed_review *review)
 {
     const char *path;
 
-    for (size_t i = 0; (path = option_value_at(review->cli, "image", i)); i++) {
-        CLI_TRY(image_review(review, path));
-    }
-    CLI_TRY(firmware_review_load(review->cli, &review->firmware));
     for (size_t i = 0; (path = option_value_at(review->cli, "with", i)); i++) {
         CLI_TRY(set_review(review, path));
     }
-    path = option_value(review->cli, "closed");
-    return path ? statement_adopt(review, path) : EXIT_DONE;
+    return EXIT_DONE;
 }
 
 /* --- the invariants --- */
@@ -322,31 +201,20 @@ static bool is_meant_closed(const struct closed_review *review)
 {
     const struct digest members = members_digest(review->manifest);
 
-    return review->signs_statement || has_image(review, IMAGE_MEMBER) ||
+    return review->signs_statement ||
+           inventory_review_was_given(&review->inventory, IMAGE_MEMBER) ||
+           allowance_names_member_image(&review->inventory.inventory, review->manifest) ||
            (review->request && !review->request->has_challenge && !has_endorsed(review) &&
             digest_set_has(&review->checked, &members));
 }
 
-static enum exit_code members_review(struct closed_review *review)
+static enum exit_code manifest_review(struct closed_review *review)
 {
-    const struct manifest_policy *policy = review->manifest->member_policy;
-    const struct closed_hosts hosts = hosts_of(review);
-    struct refusal refusal = {.code = REFUSAL_NONE};
-
-    if (review->manifest->development) {
-        return object_to(review,
-                         refusal_make(REFUSAL_NOT_CLOSED, "the manifest is for development"),
-                         "a closed epoch never has `development = yes`");
+    CLI_TRY(inventory_review_derive(&review->inventory));
+    for (size_t i = 0; i < review->policies.count; i++) {
+        CLI_TRY(digest_keep(review->cli, &review->checked, &review->policies.digests[i]));
     }
-    if (!digest_set_has(&review->checked, &policy->digest) &&
-        closed_hosts_check_members(&hosts, &policy->pcrs, &refusal) != STATUS_OK) {
-        return object_to(
-            review, refusal,
-            firmware_review_hint(&refusal, "give every image that members may boot as --image; "
-                                           "`tccpctl policy predict --values` writes their policy")
-                .text);
-    }
-    return digest_keep(review->cli, &review->checked, &policy->digest);
+    return EXIT_DONE;
 }
 
 static enum exit_code unchecked_refuse(const struct closed_review *review)
@@ -354,16 +222,6 @@ static enum exit_code unchecked_refuse(const struct closed_review *review)
     struct reader reader = reader_of(bytes_view(&review->ledger));
     struct digest digest;
 
-    for (size_t i = 0; i < review->policies.count; i++) {
-        digest = review->policies.digests[i];
-        if (!digest_set_has(&review->checked, &digest)) {
-            return object_to(
-                review,
-                refusal_make(REFUSAL_NOT_CLOSED, "this key has not checked the reference set %s",
-                             hex_digest(&digest).text),
-                "give the set as --with and, if it claims the host profile, its image as --image");
-        }
-    }
     while (ledger_next(&reader, LEDGER_UNCHECKED, review->manifest->epoch, &digest)) {
         if (!digest_set_has(&review->checked, &digest)) {
             return object_to(
@@ -383,6 +241,8 @@ static enum exit_code unchecked_refuse(const struct closed_review *review)
 static const char *founding_objection(const struct closed_review *review)
 {
     const struct manifest *manifest = review->manifest;
+    const struct manifest *last = review->inventory.inventory.manifest;
+    const uint64_t reviewed = MAX(manifest->version, last ? last->version : 0);
 
     if (has_endorsed(review)) {
         return "this key has endorsed the epoch without the statement on closed members";
@@ -393,6 +253,9 @@ static const char *founding_objection(const struct closed_review *review)
     if (!ledger_has(bytes_view(&review->ledger), LEDGER_MANIFEST, manifest->version,
                     &manifest->digest)) {
         return "only a key that has signed the manifest can found a closed epoch";
+    }
+    if (ledger_highest(bytes_view(&review->ledger), LEDGER_MANIFEST) > reviewed) {
+        return "this key has signed a later manifest without checking its TPMs and firmware";
     }
     return NULL;
 }
@@ -480,18 +343,37 @@ static enum exit_code outcome_show(const struct closed_review *review)
     return EXIT_DONE;
 }
 
+enum exit_code closed_review_begin(struct closed_review *review)
+{
+    CLI_TRY(history_load(review));
+    review->inventory = (struct inventory_review){.cli = review->cli,
+                                                  .action = review->request ? "endorse this seed"
+                                                                            : "sign this manifest",
+                                                  .key_path = review->signing->key_path,
+                                                  .root = &review->signing->files.root,
+                                                  .ledger = bytes_view(&review->ledger),
+                                                  .manifest = review->manifest,
+                                                  .is_in_force = review->request != NULL};
+    return inventory_review_begin(&review->inventory);
+}
+
 enum exit_code closed_review_run(struct closed_review *review)
 {
+    const char *statement = option_value(review->cli, "closed");
+
     CLI_TRY(
         path_extend(&review->cli->client, review->out_path, CLOSED_MEMBERS_SUFFIX, review->path));
-    CLI_TRY(history_load(review));
     CLI_TRY(policies_list(review));
-    CLI_TRY(inputs_review(review));
+    CLI_TRY(inventory_review_read_options(&review->inventory));
+    CLI_TRY(statement ? statement_adopt(review, statement) : EXIT_DONE);
     if (is_meant_closed(review)) {
-        CLI_TRY(members_review(review));
+        CLI_TRY(manifest_review(review));
         CLI_TRY(review->request ? seed_review(review) : EXIT_DONE);
+    } else {
+        CLI_TRY(sets_review(review));
     }
     CLI_TRY(review->signs_statement ? unchecked_refuse(review) : opening_review(review));
+    CLI_TRY(inventory_review_show(&review->inventory));
     return outcome_show(review);
 }
 
@@ -528,11 +410,12 @@ static enum exit_code statement_sign(const struct closed_review *review)
     return EXIT_DONE;
 }
 
-enum exit_code closed_review_commit(const struct closed_review *review)
+enum exit_code closed_review_commit(struct closed_review *review)
 {
     const char *key_path = review->signing->key_path;
     const uint64_t epoch = review->manifest->epoch;
 
+    CLI_TRY(inventory_review_commit(&review->inventory));
     for (size_t i = 0; i < review->checked.count; i++) {
         CLI_TRY(
             ledger_note(review->cli, key_path, LEDGER_CHECKED, epoch, &review->checked.digests[i]));
@@ -556,35 +439,9 @@ enum exit_code closed_review_commit(const struct closed_review *review)
     return review->omits_file ? EXIT_DONE : statement_sign(review);
 }
 
-static struct value *nts_describe(const struct nts_pin *pin)
-{
-    struct value *object = value_object(), *servers = value_list();
-
-    for (unsigned i = 0; i < pin->count; i++) {
-        value_add(servers, value_format("%s:%u", pin->servers[i].host, pin->servers[i].port));
-    }
-    value_set(object, "servers", servers);
-    value_set_string(object, "ca_sha256", pin->count > 0 ? pin->ca_sha256 : NULL);
-    return object;
-}
-
 void closed_review_describe(const struct closed_review *review, struct value *object)
 {
-    struct value *images = value_list();
-
-    for (size_t i = 0; i < review->image_count; i++) {
-        const struct closed_image *image = &review->images[i];
-        struct value *item = value_object();
-
-        value_set_string(item, "role", image_role_name(image->identity.role));
-        value_set_string(item, "version", image->identity.version);
-        value_set_string(item, "variant", image->identity.variant);
-        value_set_hex(item, "digest", digest_view(&image->digest));
-        value_set(item, "nts", nts_describe(&image->identity.nts));
-        value_add(images, item);
-    }
-    value_set(object, "images", images);
-    value_set(object, "firmware_applications", firmware_review_describe(&review->firmware));
+    inventory_review_describe(&review->inventory, object);
     value_set_string(object, "closed_members",
                      review->signs_statement && !review->omits_file ? review->path : NULL);
 }

@@ -4,9 +4,8 @@
  *
  * Invariants, which the key's ledger carries from one command to the next:
  *  - A key signs the statement only if it has checked every policy that it ever approved in the
- *    epoch. The members' policy must allow only member images, and a reference set must either
- * allow only one node image or not claim the host profile.
- *  - Once it has signed the statement, it approves no policy in that epoch without this check.
+ *    epoch, and only after cli/perimeter/inventory_review.h has accepted the manifest.
+ *  - Once it has signed the statement, it signs nothing in that epoch without that review.
  *  - It first signs the statement either when the epoch is founded, or after it has verified a
  *    complete statement of the other holders. Former holders count only for a key that the last
  *    succession added, and only until that key has endorsed a seed.
@@ -15,8 +14,8 @@
 #ifndef TCCP_CLI_CLOSED_REVIEW_H
 #define TCCP_CLI_CLOSED_REVIEW_H
 
+#include "cli/perimeter/inventory_review.h"
 #include "cli/perimeter/signing.h"
-#include "cli/policy/closed_image.h"
 
 #include "lib/perimeter/endorsement_request.h"
 
@@ -24,8 +23,6 @@
 
 /* The statement lies beside the document with which it was signed. */
 #define CLOSED_MEMBERS_SUFFIX ".closed"
-
-enum { REVIEW_IMAGE_COUNT_MAX = 16 };
 
 /* What a key needs in order to join a closed epoch that is already running. */
 #define JOIN_OPTIONS                                                                               \
@@ -40,9 +37,7 @@ struct closed_review {
     const char *out_path;                      /* of the manifest or the endorsement */
 
     struct bytes ledger;
-    size_t image_count;
-    struct closed_image images[REVIEW_IMAGE_COUNT_MAX];
-    struct closed_firmware firmware;
+    struct inventory_review inventory;
     struct digest_set policies; /* that the manifest enforces */
     struct digest_set checked;  /* in this epoch, now or earlier */
     bool signs_statement;
@@ -54,13 +49,17 @@ struct closed_review {
 void closed_review_free(struct closed_review *review);
 DEFINE_OWN_VALUE(closed_review, closed_review_free)
 
+/* Loads the key's ledger and inventory. */
+enum exit_code closed_review_begin(struct closed_review *review);
+
 /* Reads --image, --with, --closed and the options about firmware, shows the images, and refuses
  * what would break an invariant. It writes nothing. */
 enum exit_code closed_review_run(struct closed_review *review);
 
-/* Updates the ledger, and signs the statement if there is one. Call it after the confirmation and
- * before the main document is signed, so that a command that was killed can be repeated. */
-enum exit_code closed_review_commit(const struct closed_review *review);
+/* Updates the ledger and the inventory, and signs the statement if there is one. Call it after the
+ * confirmation and before the main document is signed, so that a command that was killed can be
+ * repeated. */
+enum exit_code closed_review_commit(struct closed_review *review);
 
 /* Adds the images and the statement's file to an answer. */
 void closed_review_describe(const struct closed_review *review, struct value *object);

@@ -266,7 +266,24 @@ OPTIONS(ete_approve_options) = {
     {"with", 0, "FILE", "review this further policy, which the site does not manage; repeatable"},
     {"backup", 0, "FILE", "test your share with this backup, instead of the approval's"},
     {"allow-behind", 0, NULL, "as for `ete endorse`"},
+    {"adopt", 0, NULL, "first trust the TPMs and firmware of the manifest in force, once"},
     {"unpack", 0, "DIR", "only write the file's parts to DIR, so that you can read them"},
+    OPTIONS_END,
+};
+OPTIONS(ete_inventory_options) = {
+    {"key", 'k', "FILE", "your private key, which is not opened"},
+    ROOT_OPTION,
+    {"tpm", 0, "EK", "add the TPM with this EK, as a host's console shows it; repeatable"},
+    {"secure-boot-keys", 0, "EVIDENCE", "add only the Secure Boot keys of this boot; repeatable"},
+    {"deviation", 0, "WORD", "accept images that were built with this deviation; repeatable"},
+    {"withdraw", 0, "ID", "keep this entry out of every later manifest; repeatable"},
+    {"restore", 0, "ID", "let a manifest allow this withdrawn entry again; repeatable"},
+    {"adopt", 0, "FILE", "trust the TPMs and firmware of this manifest, which is in force, once"},
+    {"with", 0, "FILE", "with --adopt, a reference set that the manifest names; repeatable"},
+    {"like", 0, "EVIDENCE", "with --adopt, as for `ete sign`; repeatable"},
+    {"firmware-application", 0, "DIGEST",
+     "let the firmware start this application before the image; repeatable"},
+    {"closed-since", 0, "EPOCH", "with --adopt, as for `ete sign`"},
     OPTIONS_END,
 };
 OPTIONS(ete_sign_options) = {
@@ -351,13 +368,29 @@ const struct cli_command ete_commands[] = {
      "After a succession, the command also prints the succession pin. Images, hosts and customers "
      "that have this pin refuse a rival chain from retired keys, even at their first contact.",
      ete_show_options, ete_show},
+    {"ete", "inventory", "[FILE...]", 0, ARGUMENT_COUNT_MAX,
+     "show or fill the list of hardware and images that you trust",
+     "In an epoch with closed members, your key signs a manifest only if each TPM, CA, firmware, "
+     "driver, Secure Boot key and image that it allows is in your inventory, KEY.inventory. Add "
+     "only what you have obtained yourself.\n"
+     "FILE is a file of CA certificates, a host's identity from `host identity`, a directory from "
+     "`host evidence`, a server's event log, or your own build of an image. The command shows "
+     "what is new, asks for confirmation, and lists the inventory.\n"
+     "Whatever a manifest that you sign no longer allows is withdrawn, and stays refused until "
+     "you give its ID as --restore.\n"
+     "If the perimeter is from release 0.4, use --adopt once, with your builds of the images that "
+     "the manifest allows. On a site, `ete approve --adopt` does that.\n"
+     "Example:\n"
+     "  tccpctl ete inventory --key key-1.pem tpm-ca.pem tc1.boot tc2 tc3 n1.boot",
+     ete_inventory_options, ete_inventory},
     {"ete", "sign", "MANIFEST", 1, 1, "review a manifest and sign it with one key",
      "MANIFEST is the manifest's text, or the signed file from the previous key holder. The "
      "command shows what changes, asks for confirmation, and adds one signature.\n"
      "A key never signs two different manifests with the same version. The file KEY.ledger "
      "records what the key has signed.\n"
-     "In an epoch with closed members, give each new reference set as --with and its image as "
-     "--image. If the members' policy changes, give all their images. The command then also signs "
+     "In an epoch with closed members, give each new reference set as --with, and each new image "
+     "as --image. All TPMs and firmware must be in your inventory (`ete inventory`). The command "
+     "then also signs "
      "the statement on closed members, whose file name is the output's with .closed added.\n"
      "Examples:\n"
      "  tccpctl ete sign manifest --key ete/key-1.pem\n"
@@ -373,8 +406,8 @@ const struct cli_command ete_commands[] = {
      "FILE holds a manifest or a request for an endorsement, with everything that its review "
      "needs. The command makes all the checks of `ete sign` or `ete endorse`, shows what you are "
      "about to sign, and adds your signature to FILE. It works offline.\n"
-     "The policies are checked against your own builds of the images. If one is missing, the "
-     "command says how to build it.\n"
+     "The manifest is checked against your inventory (`ete inventory`) and your own builds of the "
+     "images. If a build is missing, the command says how to make it.\n"
      "Example:\n"
      "  tccpctl ete approve approval --key key-1.pem",
      ete_approve_options, ete_approve},

@@ -3,8 +3,8 @@
  *
  * Invariants:
  * - It makes no decision of its own. It unpacks the files, and runs `ete sign` or `ete endorse`.
- * - The images, the challenge, the root and the firmware's applications come from the key holder,
- *   and never from the approval. There is always a member image, so the epoch is checked as closed.
+ * - The images, the inventory, the challenge and the root come from the key holder, and never from
+ *   the approval. There is always a member image, so the epoch is checked as closed.
  */
 #include "cli/common/output.h"
 #include "cli/perimeter/closed_review.h"
@@ -24,6 +24,7 @@
 struct approving {
     struct cli *cli;
     const Tccp__Approval *approval;
+    char key_path[PATH_MAX];
     struct root_files root;
     char directory[PATH_MAX];
     bool is_temporary;
@@ -135,7 +136,7 @@ static enum exit_code images_give(struct approving *job, const char *role, char 
     const char *builds = option_value(job->cli, "builds");
     char beside[PATH_MAX], perimeter[PERIMETER_ID_TEXT_SIZE], here[PATH_MAX];
 
-    path_beside(option_value(job->cli, "key"), "images", sizeof beside, beside);
+    path_beside(job->key_path, "images", sizeof beside, beside);
     builds = builds ? builds : beside;
     /* The hint's command runs in another directory. */
     if (*builds != '/' && getcwd(here, sizeof here)) {
@@ -200,10 +201,19 @@ static enum exit_code history_review(struct approving *job)
         return EXIT_DONE;
     }
     CLI_TRY(manifest_file_load(job->cli, phrase_of("%s/" BUNDLE_NAME, job->directory).text, &file));
-    CLI_TRY(ledger_load(job->cli, option_value(job->cli, "key"), &ledger));
+    CLI_TRY(ledger_load(job->cli, job->key_path, &ledger));
     return job->approval->manifest.len > 0
                ? previous_give(job, bytes_view(&ledger), file.manifest)
                : renewal_review(job, bytes_view(&ledger), file.manifest);
+}
+
+static enum exit_code bundle_adopt(struct approving *job)
+{
+    if (job->approval->bundle.len == 0) {
+        return report_usage(job->cli, "--adopt is for a running perimeter, and this approval has "
+                                      "no manifest in force; use `tccpctl ete inventory`");
+    }
+    return inventory_adopt(&job->inner, phrase_of("%s/" BUNDLE_NAME, job->directory).text);
 }
 
 /* The inner command's answer would name a temporary file. */
@@ -267,7 +277,7 @@ static enum exit_code only_unpack(struct approving *job, const char *directory)
 
 enum exit_code ete_approve(struct cli *cli)
 {
-    const char *path = argument_at(cli, 0), *key = option_value(cli, "key");
+    const char *path = argument_at(cli, 0);
     OWN(approving) struct approving job = {.cli = cli, .inner = *cli};
     OWN(approval) Tccp__Approval *approval = NULL;
     OWN(bytes) struct bytes content = {0};
@@ -290,10 +300,8 @@ enum exit_code ete_approve(struct cli *cli)
     if (option_is_set(cli, "unpack")) {
         return only_unpack(&job, option_value(cli, "unpack"));
     }
-    if (!key) {
-        return report_usage(cli, "--key is missing");
-    }
-    CLI_TRY(root_files_load(cli, key, &job.root));
+    CLI_TRY(signing_key_path(cli, job.key_path));
+    CLI_TRY(root_files_load(cli, job.key_path, &job.root));
     if (approval_signature_count(approval) >= job.root.root.threshold) {
         return report(cli, EXIT_FAILED,
                       "give it to the operator; if you were asked to sign something new, ask for "
@@ -310,6 +318,7 @@ enum exit_code ete_approve(struct cli *cli)
     }
     CLI_TRY(parts_unpack(&job));
     CLI_TRY(history_review(&job));
+    CLI_TRY(option_is_set(cli, "adopt") ? bundle_adopt(&job) : EXIT_DONE);
     CLI_TRY(inner_run(&job));
     return signatures_store(&job, path);
 }

@@ -164,6 +164,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     job.scope = (struct scope){signing->files.root.id, request->endorsement.epoch};
     job.document = bytes_view(&document);
     CLI_TRY(signing_look(cli, signing, &job, &so_far));
+    CLI_TRY(closed_review_begin(&review));
     CLI_TRY(closed_review_run(&review));
     CLI_TRY(tpm_review_endorsement(&review, request_bytes, &verdict));
     CLI_TRY(ete_backup_drill(cli, signing, &request->endorsement));

@@ -101,8 +101,8 @@ static void warnings_add(struct value *list, const struct manifest *manifest)
 }
 
 /* Fills in the one before, where --previous names it. */
-static enum exit_code changes_find(const struct cli *cli, const struct manifest *manifest,
-                                   struct manifest_file *previous, struct bytes *ret_changes)
+static enum exit_code previous_load(const struct cli *cli, const struct manifest *manifest,
+                                    struct manifest_file *previous)
 {
     const char *path = option_value(cli, "previous");
     struct refusal undeclared = {.code = REFUSAL_NONE};
@@ -121,8 +121,19 @@ static enum exit_code changes_find(const struct cli *cli, const struct manifest 
         status = manifest_replacements_check(previous->manifest, manifest, &undeclared);
         CLI_TRY(cli_check_either(cli, "sign this manifest", status, &undeclared));
     }
-    status = manifest_diff(previous->manifest, manifest, ret_changes);
-    return cli_check(cli, "compare the manifests", status);
+    return EXIT_DONE;
+}
+
+/* Without --previous, a key of a closed epoch compares with the last manifest that it reviewed. */
+static const struct manifest *previous_choose(const struct closed_review *review,
+                                              const struct manifest *given)
+{
+    const struct manifest *last = review->inventory.inventory.manifest;
+
+    if (given || !last || last->version >= review->manifest->version) {
+        return given;
+    }
+    return last;
 }
 
 static bool has_ca(const struct manifest *manifest, struct view ca)
@@ -216,6 +227,7 @@ enum exit_code ete_sign(struct cli *cli)
     char out_path[PATH_MAX];
     OWN(closed_review)
     struct closed_review review = {.cli = cli, .signing = &signing, .out_path = out_path};
+    const struct manifest *before;
     size_t count = 0;
 
     CLI_TRY(manifest_file_load(cli, argument_at(cli, 0), &file));
@@ -231,20 +243,28 @@ enum exit_code ete_sign(struct cli *cli)
     job.document = bytes_view(&file.manifest->bytes);
     job.out_path = out_path;
     CLI_TRY(signing_look(cli, &signing, &job, &so_far));
-    CLI_TRY(changes_find(cli, file.manifest, &previous, &changes));
+    review.manifest = file.manifest;
+    CLI_TRY(closed_review_begin(&review));
+    CLI_TRY(previous_load(cli, file.manifest, &previous));
+    before = previous_choose(&review, previous.manifest);
+    CLI_TRY(
+        cli_check(cli, "compare the manifests", manifest_diff(before, file.manifest, &changes)));
     warnings_add(warnings, file.manifest);
-    CLI_TRY(policies_review(cli, file.manifest, previous.manifest, warnings));
+    CLI_TRY(policies_review(cli, file.manifest, before, warnings));
     if (changes.size) {
-        note(cli, "%s:\n%.*s", previous.manifest ? "Changes" : "The whole manifest",
-             (int)changes.size, (const char *)changes.data);
+        note(cli, "%s:", before ? "Changes" : "The whole manifest");
+        note_lines(cli, bytes_view(&changes));
+        note(cli, "%s", "");
     }
-    fingerprints_show(cli, file.manifest, previous.manifest);
-    if (!previous.manifest && option_value(cli, "image")) {
+    fingerprints_show(cli, file.manifest, before);
+    if (!before && option_value(cli, "image")) {
         note(cli,
              "The manifest's `host_profile` lines have no effect, and say `no` for closed hosts "
              "too. Whether hosts are closed follows from the images, which are checked below.");
     }
-    if (!previous.manifest && file.manifest->version > 1) {
+    /* `ete approve` has no --previous, and its summary says what this key sees for the first time.
+     */
+    if (!before && file.manifest->version > 1 && cli->command->run != ete_approve) {
         client_alert(&cli->client, "previous-missing",
                      "this does not show what was added or removed; to see that, give the "
                      "manifest in force as --previous");
@@ -258,7 +278,6 @@ enum exit_code ete_sign(struct cli *cli)
     if (previous.manifest) {
         CLI_TRY(previous_review(cli, &signing, previous.manifest, file.manifest->version));
     }
-    review.manifest = file.manifest;
     CLI_TRY(closed_review_run(&review));
     if (ledger_highest(bytes_view(&review.ledger), LEDGER_ENDORSEMENT) > file.manifest->epoch) {
         client_alert(&cli->client, "seed-replaced",

@@ -8,7 +8,7 @@
 #include <string.h>
 
 static enum exit_code log_add(const struct cli *cli, const char *name,
-                              struct closed_firmware *firmware)
+                              struct closed_firmware *firmware, struct inventory *inventory)
 {
     OWN(evidence_folder) struct evidence_folder evidence = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
@@ -18,6 +18,9 @@ static enum exit_code log_add(const struct cli *cli, const char *name,
     CLI_TRY(evidence_or_log_load(cli, name, &evidence));
     status = boot_path_read(bytes_view(&evidence.event_log), &path, &refusal);
     status = status ?: closed_firmware_add(firmware, &path, &refusal);
+    if (status == STATUS_OK) {
+        status = inventory_keep_log(inventory, bytes_view(&evidence.event_log), &refusal);
+    }
     if (status != STATUS_OK) {
         return report_about(cli, "approve the firmware of", name, status, &refusal);
     }
@@ -30,7 +33,8 @@ static enum exit_code log_add(const struct cli *cli, const char *name,
 }
 
 static enum exit_code application_approve(const struct cli *cli, const char *text,
-                                          struct closed_firmware *firmware)
+                                          struct closed_firmware *firmware,
+                                          struct inventory *inventory)
 {
     struct digest digest;
     const char *name;
@@ -42,18 +46,21 @@ static enum exit_code application_approve(const struct cli *cli, const char *tex
     name = closed_firmware_name(firmware, &digest);
     note(cli, "You let the firmware start this application before the image%s%s:\n  SHA-256 %s",
          name && *name ? ", which the log calls " : "", name ?: "", hex_digest(&digest).text);
+    (void)inventory_add(inventory, INVENTORY_KIND(APPLICATION), digest_view(&digest),
+                        "--firmware-application");
     return cli_check(cli, "approve the application", digest_set_add(&firmware->approved, &digest));
 }
 
-enum exit_code firmware_review_load(const struct cli *cli, struct closed_firmware *firmware)
+enum exit_code firmware_review_load(const struct cli *cli, struct closed_firmware *firmware,
+                                    struct inventory *inventory)
 {
     const char *text;
 
     for (size_t i = 0; (text = option_value_at(cli, "like", i)); i++) {
-        CLI_TRY(log_add(cli, text, firmware));
+        CLI_TRY(log_add(cli, text, firmware, inventory));
     }
     for (size_t i = 0; (text = option_value_at(cli, "firmware-application", i)); i++) {
-        CLI_TRY(application_approve(cli, text, firmware));
+        CLI_TRY(application_approve(cli, text, firmware, inventory));
     }
     return EXIT_DONE;
 }

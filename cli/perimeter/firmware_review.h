@@ -4,10 +4,12 @@
 
 #include "cli/common/cli.h"
 #include "cli/common/value.h"
-#include "cli/policy/closed_firmware.h"
+#include "cli/inventory/inventory.h"
 
-/* Reads the options, and shows the texts and applications that the holder is about to accept. */
-enum exit_code firmware_review_load(const struct cli *cli, struct closed_firmware *firmware);
+/* Reads the options into both `firmware` and `inventory`, and shows the texts and applications
+ * that the holder is about to accept. */
+enum exit_code firmware_review_load(const struct cli *cli, struct closed_firmware *firmware,
+                                    struct inventory *inventory);
 
 /* Says what to do about a refusal of closed_image.h. `general` is the hint for other causes. */
 struct firmware_hint {

@@ -6,6 +6,9 @@
 
 enum exit_code ete_sign(struct cli *cli);
 enum exit_code ete_endorse(struct cli *cli);
+enum exit_code ete_inventory(struct cli *cli);
+/* Makes the hardware of this manifest a part of the key's inventory, after a confirmation. */
+enum exit_code inventory_adopt(struct cli *cli, const char *manifest_path);
 enum exit_code ete_approve(struct cli *cli);
 enum exit_code ete_recover(struct cli *cli);
 enum exit_code ete_succeed(struct cli *cli);

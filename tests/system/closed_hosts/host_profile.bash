@@ -29,7 +29,7 @@ image_make()
     echo osrel | cpio --quiet -o -H newc >initrd
     objcopy --add-section .osrel=osrel --change-section-vma .osrel=0x20000 \
         --add-section .cmdline=cmdline --change-section-vma .cmdline=0x30000 \
-        --add-section ".linux=$TOP_BUILDDIR/guest/demo/kernel" --change-section-vma .linux=0x2000000 \
+        --add-section ".linux=${image_kernel:-$TOP_BUILDDIR/guest/demo/kernel}" --change-section-vma .linux=0x2000000 \
         --add-section .initrd=initrd --change-section-vma .initrd=0x4000000 \
         /usr/lib/systemd/boot/efi/linuxx64.efi.stub unsigned.efi
     perimeter_step openssl rsa -passin pass:snakeoil -in /usr/share/ovmf/PkKek-1-snakeoil.key -out db.key
@@ -105,18 +105,33 @@ closed_manifest()
     echo '}' >>manifest
 }
 
+# inventory KEY [ARGUMENT...], with a key from $keys.
+inventory()
+{
+    tool=$TOP_BUILDDIR/cli/tccpctl perimeter_tool ete inventory --key "${keys:-ete}/key-$1.pem" --yes "${@:2}"
+}
+
+# inventory_begin KEY: unless the key has an inventory, its holder has seen all hosts and the captured boot.
+inventory_begin()
+{
+    [ -e "${keys:-ete}/key-$1.pem.inventory" ] ||
+        perimeter_step inventory "$1" "$perimeter"/ca/*.der "$perimeter"/*/identity "$baseline"
+}
+
 # sign KEY [OPTION...] and endorse KEY [OPTION...], with a key from $keys.
 sign()
 {
+    inventory_begin "$1"
     perimeter_tool ete sign manifest --key "${keys:-ete}/key-$1.pem" --yes "${@:2}"
 }
 
 endorse()
 {
+    inventory_begin "$1"
     perimeter_tool ete endorse request --manifest manifest.signed --key "${keys:-ete}/key-$1.pem" --yes "${@:2}"
 }
 
-# Makes $keys a copy of the keys without their ledgers.
+# Makes $keys a copy of the keys without their ledgers and inventories.
 keys_forget()
 {
     keys=$(mktemp -d keys-XXXX)

@@ -224,7 +224,7 @@ request_renewal() {
 
     closed_manifest 2 members2.policy node.policy node2.policy
     refuses "has not checked the reference set" sign 2 "${members[@]}"
-    refuses "has not checked the reference set" sign 2 "${members[@]}" "${shown[@]:0:4}"
+    refuses "none of the given node images" sign 2 "${members[@]}" "${shown[@]:0:4}"
     sign 2 "${members[@]}" "${shown[@]}"
     refuses "--closed FILE" sign 3 "${members[@]}" "${shown[@]}"
     refuses "1 of 2 signatures" sign 3 "${members[@]}" "${shown[@]}" --closed half.closed

@@ -188,7 +188,16 @@ registers() {
         --firmware-application "$(application)")
 
     closed_manifest 1 members.policy a.policy b.policy
+    refuses "which is not in your inventory" sign 1 "${shown[@]}"
+    inventory 1 a/eventlog.bin
+    refuses "which is not in your inventory" sign 1 "${shown[@]}"
+    # The log of model b does not explain its PCR 0, so only the quote shows that value.
+    inventory 1 b/eventlog.bin
+    refuses "firmware (PCR 0)" sign 1 "${shown[@]}"
+    inventory 1 b
     sign 1 "${shown[@]}"
+    inventory_begin 2
+    inventory 2 a b
     [ "$(sign 2 "${shown[@]}" -o json | jq -r '.firmware_applications[]')" = "$(application)" ]
     perimeter_tool perimeter bundle bundle --root ete/perimeter.root --manifest manifest.signed
     image_boot tc1 member.efi "${model_a[@]}"
