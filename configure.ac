@@ -47,6 +47,7 @@ PKG_CHECK_MODULES([SECCOMP], [libseccomp >= 2.5])
 PKG_CHECK_MODULES([NFTABLES], [libnftables >= 1.0.6])
 PKG_CHECK_MODULES([MNL], [libmnl >= 1.0.4])
 PKG_CHECK_MODULES([CURL], [libcurl >= 7.88])
+PKG_CHECK_MODULES([P11_KIT], [p11-kit-1 >= 0.24])
 AC_ARG_WITH([web],
   [AS_HELP_STRING([--without-web], [do not build tccp-web (by default it is built if libmicrohttpd is installed)])])
 AS_IF([test "x$with_web" != xno], [

@@ -295,7 +295,8 @@ void help_man(FILE *file)
         "profile unless you pass \\-\\-allow\\-ordinary\\-hosts.\n.TP\n.I "
         "~/.local/state/tccp/\nThe newest succession, epoch, manifest version and audit log head "
         "that tccpctl has seen of each perimeter. It refuses anything older. It also "
-        "records which perimeters have had closed members.\n");
+        "records which perimeters have had closed members. Its directory keys/ has the "
+        "ledgers of key holders whose keys are in hardware tokens.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);

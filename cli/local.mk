@@ -1,6 +1,6 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/client.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_SETTINGS)
+LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_SETTINGS) $(P11_KIT_LIBS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/apply/apply_owners.c %D%/apply/apply_owners.h \
@@ -133,6 +133,8 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/ete_succeed.c \
 	%D%/perimeter/ete_verify.c \
 	%D%/perimeter/firmware_review.c %D%/perimeter/firmware_review.h \
+	%D%/perimeter/hardware_token.c %D%/perimeter/hardware_token.h \
+	%D%/perimeter/holder_key.c %D%/perimeter/holder_key.h \
 	%D%/perimeter/ledger.c %D%/perimeter/ledger.h \
 	%D%/perimeter/perimeter.c %D%/perimeter/perimeter.h \
 	%D%/perimeter/perimeter_commands.h \
@@ -197,11 +199,11 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_tpm.c
-cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)
+cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS) $(P11_KIT_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c \
-	%D%/on_demand/libarchive.c %D%/on_demand/libcurl.c \
+	%D%/on_demand/libarchive.c %D%/on_demand/libcurl.c %D%/on_demand/libp11-kit.c \
 	%D%/on_demand/on_demand.c %D%/on_demand/on_demand.h
-cli_tccpctl_CFLAGS = $(AM_CFLAGS) $(ARCHIVE_CFLAGS) $(CURL_CFLAGS)
+cli_tccpctl_CFLAGS = $(AM_CFLAGS) $(ARCHIVE_CFLAGS) $(CURL_CFLAGS) $(P11_KIT_CFLAGS)
 cli_tccpctl_LDFLAGS = $(AM_LDFLAGS) -Wl,--as-needed
 cli_tccpctl_LDADD = $(VERSION_STAMP) $(LINK_CLI)
 

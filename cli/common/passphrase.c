@@ -34,7 +34,7 @@ static enum exit_code new_passphrase(const struct cli *cli, const char *key_path
     return EXIT_DONE;
 }
 
-static enum exit_code public_key_store(const struct cli *cli, const char *path, struct view spki)
+enum exit_code public_key_store(const struct cli *cli, const char *path, struct view spki)
 {
     char text[BASE64_SIZE(SPKI_SIZE_MAX) + 1];
 

@@ -14,5 +14,7 @@
  * --no-passphrase writes it in the clear, and says so.
  */
 enum exit_code key_store(const struct cli *cli, const char *path, const struct private_key *key);
+/* Writes only the public half, to `path` itself. */
+enum exit_code public_key_store(const struct cli *cli, const char *path, struct view spki);
 
 #endif

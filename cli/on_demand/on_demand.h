@@ -1,5 +1,5 @@
 /*
- * Loads libcurl and libarchive when tccpctl first calls them.
+ * Loads libcurl, libarchive and libp11-kit when tccpctl first calls them.
  *
  * They bring 35 further libraries, whose loading would take most of the time of an ordinary
  * command. So this directory defines the functions that tccpctl uses, and each passes its call on.

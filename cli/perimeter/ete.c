@@ -118,7 +118,7 @@ static enum exit_code init_from_holders(const struct cli *cli, const struct root
         OWN(public_key) struct public_key *key = NULL;
         const char *path = option_value_at(cli, "holder", i);
 
-        CLI_TRY(public_key_load(&cli->client, path, &key));
+        CLI_TRY(holder_key_public(cli, path, true, &key));
         spki[i] = (struct view){copies[i], public_key_spki(key).size};
         memcpy(copies[i], public_key_spki(key).data, spki[i].size);
         for (unsigned other = 0; other < i; other++) {
@@ -216,6 +216,12 @@ static enum exit_code ete_new_key(struct cli *cli)
     OWN(value) struct value *object = value_object();
     struct digest key_id;
 
+    if (hardware_token_is_uri(argument_at(cli, 0))) {
+        return holder_key_create(cli, argument_at(cli, 0));
+    }
+    if (option_is_set(cli, "existing")) {
+        return report_usage(cli, "--existing needs the pkcs11: URI of a key in a token");
+    }
     CLI_TRY(key_generate(cli, &key));
     CLI_TRY(key_store(cli, argument_at(cli, 0), key));
     key_id = sha256(private_key_spki(key));
@@ -232,7 +238,7 @@ static enum exit_code ete_new_key(struct cli *cli)
     }
 #define KEY_OPTION                                                                                 \
     {                                                                                              \
-        "key", 'k', "FILE", "the private key to sign with"                                         \
+        "key", 'k', "FILE", "the private key to sign with, or its pkcs11: URI"                     \
     }
 /* clang-format off */
 #define REVIEW_OPTIONS                                                                             \
@@ -248,7 +254,8 @@ static enum exit_code ete_new_key(struct cli *cli)
 /* clang-format on */
 OPTIONS(ete_init_options) = {
     {"name", 0, "NAME", "the perimeter's display name"},
-    {"holder", 0, "FILE", "a key holder's public key, from `ete new-key`; repeatable"},
+    {"holder", 0, "FILE",
+     "a key holder's public key from `ete new-key`, or its pkcs11: URI; repeatable"},
     {"keys", 0, "NUMBER", "without --holder, the number of keys to create (default: 3)"},
     {"threshold", 0, "NUMBER", "the number of keys that must sign (default: a majority)"},
     {"algorithm", 0, "NAME", "p256 or ed25519 (default: p256)"},
@@ -324,26 +331,28 @@ OPTIONS(ete_recover_options) = {
 OPTIONS(ete_succeed_options) = {
     KEY_OPTION,
     ROOT_OPTION,
-    {"add", 0, "FILE", "add this public key; repeatable"},
-    {"remove", 0, "KEY", "remove this key: a .pub file, or the start of its id; repeatable"},
+    {"add", 0, "FILE", "add this public key: a .pub file or a pkcs11: URI; repeatable"},
+    {"remove", 0, "KEY",
+     "remove this key: a .pub file, a pkcs11: URI, or the start of its id; repeatable"},
     {"threshold", 0, "NUMBER", "the number of keys that must sign afterwards"},
     {"out", 0, "FILE",
      "write the succession to this file (default: succession-N.signed beside the root)"},
     OPTIONS_END,
 };
 OPTIONS(ete_check_options) = {
-    {"key", 'k', "FILE", "your private key"},
+    {"key", 'k', "FILE", "your private key, or its pkcs11: URI"},
     ROOT_OPTION,
     OPTIONS_END,
 };
 OPTIONS(ete_verify_options) = {
-    {"key", 'k', "FILE", "your private key"},
+    {"key", 'k', "FILE", "your private key, or its pkcs11: URI"},
     ROOT_OPTION,
     {"manifest", 0, "FILE", "the latest signed manifest"},
     OPTIONS_END,
 };
 OPTIONS(ete_show_options) = {ROOT_OPTION, OPTIONS_END};
 OPTIONS(new_key_options) = {
+    {"existing", 0, NULL, "test and set up a key that the token already has"},
     {"algorithm", 0, "NAME", "p256 or ed25519 (default: p256)"},
     NO_PASSPHRASE_OPTION,
     OPTIONS_END,
@@ -362,7 +371,13 @@ const struct cli_command ete_commands[] = {
      ete_init_options, ete_init},
     {"ete", "new-key", "FILE", 1, 1, "create a key for a new key holder",
      "The command writes the private key to FILE and the public key to FILE.pub. Run it on "
-     "your own machine, and pass on only FILE.pub, for `ete init --holder` or `ete succeed --add`.",
+     "your own machine, and pass on only FILE.pub, for `ete init --holder` or `ete succeed "
+     "--add`.\n"
+     "If FILE is a pkcs11: URI, the command generates a P-256 key in that hardware token, and "
+     "prints the directory for the key's ledger, public key and root. The PIN comes from the "
+     "terminal, from the URI's pin-source, or from --passphrase-file.\n"
+     "Example:\n"
+     "  tccpctl ete new-key 'pkcs11:token=alice;object=root'",
      new_key_options, ete_new_key},
     {"ete", "show", "[DIR]", 0, 1, "show a perimeter's root and its current keys",
      "After a succession, the command also prints the succession pin. Images, hosts and customers "

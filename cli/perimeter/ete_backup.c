@@ -56,9 +56,11 @@ static enum exit_code drill(const struct cli *cli, const struct signing *signing
     const uint64_t state_time_s = backup->content.state_time_s;
     struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(bytes) struct bytes ledger = {0};
+    enum status status;
 
     CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
-    if (drill_check(signing, bytes_view(&ledger), backup, &refusal) != STATUS_OK) {
+    status = drill_check(signing, bytes_view(&ledger), backup, &refusal);
+    if (status == STATUS_REFUSED) {
         const bool is_behind = backup->bundle->root.succession < signing->files.root.succession;
 
         return report_refusal_with(
@@ -66,6 +68,7 @@ static enum exit_code drill(const struct cli *cli, const struct signing *signing
             is_behind ? "check no backup until your succession is applied, and then " HINT_FETCH
                       : HINT_FETCH);
     }
+    CLI_TRY(cli_check(cli, "open your share", status));
     note(cli, "%s is intact, and your key opens its share. It has the state of %s.", path,
          time_show(state_time_s).text);
     if (ledger_highest(bytes_view(&ledger), LEDGER_ENDORSEMENT) > backup->bundle->seen.epoch) {

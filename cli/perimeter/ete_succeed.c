@@ -67,7 +67,7 @@ static enum exit_code key_file_remove(const struct cli *cli, const struct perime
     OWN(public_key) struct public_key *key = NULL;
     struct digest id;
 
-    CLI_TRY(public_key_load(&cli->client, path, &key));
+    CLI_TRY(holder_key_public(cli, path, false, &key));
     id = public_key_id(key);
     return root_key(root, &id) ? key_remove(cli, successor, hex_digest(&id).text)
                                : report(cli, EXIT_NOT_FOUND, "`tccpctl ete show` lists the keys",
@@ -79,7 +79,7 @@ static enum exit_code key_add(const struct cli *cli, struct successor *successor
     OWN(public_key) struct public_key *key = NULL;
     struct perimeter_key *place = &successor->keys[successor->count];
 
-    CLI_TRY(public_key_load(&cli->client, path, &key));
+    CLI_TRY(holder_key_public(cli, path, true, &key));
     if (successor->count == PERIMETER_KEY_COUNT_MAX) {
         return report_usage(cli, "more than %d keys", PERIMETER_KEY_COUNT_MAX);
     }

@@ -1,7 +1,5 @@
 #include "cli/perimeter/signing.h"
 
-#include "cli/common/passphrase.h"
-
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
@@ -14,6 +12,7 @@ void signing_free(struct signing *signing)
     if (signing->key) {
         private_key_free(signing->key);
     }
+    hardware_token_free(signing->token);
     root_files_free(&signing->files);
 }
 
@@ -22,9 +21,9 @@ enum exit_code signing_key_path(const struct cli *cli, char ret_path[PATH_MAX])
     const char *key = option_value(cli, "key");
 
     if (!key) {
-        return report_usage(cli, "--key is missing: the file of the key that signs");
+        return report_usage(cli, "--key is missing: the file or the pkcs11: URI of your key");
     }
-    return path_extend(&cli->client, key, "", ret_path);
+    return holder_key_path(cli, key, ret_path);
 }
 
 enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing)
@@ -32,7 +31,7 @@ enum exit_code signing_begin(struct cli *cli, struct signing *ret_signing)
     cli->client.quiet &= cli->assume_yes;
     CLI_TRY(signing_key_path(cli, ret_signing->key_path));
     CLI_TRY(root_files_load(cli, ret_signing->key_path, &ret_signing->files));
-    CLI_TRY(key_load(cli, ret_signing->key_path, &ret_signing->key));
+    CLI_TRY(holder_key_load(cli, option_value(cli, "key"), &ret_signing->token, &ret_signing->key));
     ret_signing->key_id = sha256(private_key_spki(ret_signing->key));
     if (!root_key(&ret_signing->files.root, &ret_signing->key_id)) {
         struct refusal refusal = {.code = REFUSAL_NONE};

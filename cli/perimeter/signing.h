@@ -4,12 +4,14 @@
 #define TCCP_CLI_SIGNING_H
 
 #include "cli/common/documents.h"
+#include "cli/perimeter/holder_key.h"
 
 #include "lib/perimeter/tpm_lock.h"
 
 /* Who signs, under which root. */
 struct signing {
-    char key_path[PATH_MAX]; /* From signing_key_path(). */
+    char key_path[PATH_MAX];      /* From signing_key_path(). */
+    struct hardware_token *token; /* NULL if the key is in a file. */
     struct private_key *key;
     struct digest key_id;
     struct root_files files;

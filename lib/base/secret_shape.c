@@ -3,6 +3,7 @@
 #include "lib/base/bytes.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* Key files; then, in base64, any PEM file, OpenSSH's keys, and DER for Ed25519, P-256 and RSA. */
 static const char key_marks[] =
@@ -28,6 +29,10 @@ struct secret_shape secret_shape_find(const char *text)
         }
         if (begins_with_any(text + at, token_marks)) {
             return (struct secret_shape){"a token", at, at + strcspn(text + at, " \n")};
+        }
+        if (strncasecmp(text + at, "pkcs11:", 7) == 0 && strstr(text + at, "pin-value")) {
+            return (struct secret_shape){"a URI with pin-value (use pin-source=FILE)", at,
+                                         strlen(text)};
         }
         if (url > 0 && (text[at] == '@' || (text[at] == '?' && text[at + 1] > ' '))) {
             return (struct secret_shape){"a URL with a login or a query", url,

@@ -12,6 +12,7 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/hpke.c %D%/hpke.h %D%/hpke_kdf.c %D%/hpke_kdf.h \
 	%D%/jwt.c %D%/jwt.h \
 	%D%/kdf.c %D%/kdf.h \
+	%D%/key_device.h \
 	%D%/key_shares.c %D%/key_shares.h \
 	%D%/keys.h %D%/private_key.c %D%/public_key.c %D%/key_file.c %D%/key_material.h \
 	%D%/luks1.c %D%/luks1.h \

@@ -1,6 +1,7 @@
 #include "lib/crypto/keys.h"
 
 #include "lib/crypto/hpke_kdf.h"
+#include "lib/crypto/key_device.h"
 #include "lib/crypto/key_material.h"
 #include "lib/crypto/p256.h"
 
@@ -15,7 +16,8 @@ enum { SCALAR_SIZE = 32, DERIVE_CANDIDATES_MAX = 256 };
 
 struct private_key {
     enum key_algorithm algorithm;
-    EVP_PKEY *pkey;
+    EVP_PKEY *pkey; /* NULL if there is a device. */
+    const struct key_device *device;
     struct spki spki;
 };
 
@@ -62,6 +64,28 @@ enum status private_key_wrap(EVP_PKEY *pkey, struct private_key **ret_key)
     key->pkey = pkey;
     *ret_key = TAKE(key);
     return STATUS_OK;
+}
+
+enum status private_key_of_device(const struct public_key *public_half,
+                                  const struct key_device *device, struct private_key **ret_key)
+{
+    const struct view spki = public_key_spki(public_half);
+    struct private_key *key = calloc(1, sizeof *key);
+
+    ASSERT(public_key_algorithm(public_half) == KEY_ECDSA_P256);
+    if (!key) {
+        return STATUS_NO_MEMORY;
+    }
+    key->algorithm = KEY_ECDSA_P256;
+    key->device = device;
+    key->spki = spki_of_point(KEY_ECDSA_P256, spki.data + spki.size - P256_POINT_SIZE);
+    *ret_key = key;
+    return STATUS_OK;
+}
+
+const struct key_device *private_key_device(const struct private_key *key)
+{
+    return key->device;
 }
 
 enum status private_key_generate(enum key_algorithm algorithm, struct private_key **ret_key)
@@ -177,6 +201,7 @@ void private_key_point(const struct private_key *key, uint8_t ret_point[P256_POI
 
 struct evp_pkey_st *private_key_handle(const struct private_key *key)
 {
+    ASSERT(!key->device);
     return key->pkey;
 }
 
@@ -189,6 +214,13 @@ enum status private_key_agree(const struct private_key *key, const struct public
 
     ASSERT(key->algorithm == KEY_ECDSA_P256 && public_key_algorithm(peer) == KEY_ECDSA_P256);
     TRY(secret_new(SCALAR_SIZE, &shared));
+    if (key->device) {
+        const uint8_t *point = public_key_spki(peer).data + P256_SPKI_SIZE - P256_POINT_SIZE;
+
+        TRY(key->device->agree(key->device->argument, point, shared.data));
+        *ret_shared = TAKE(shared);
+        return STATUS_OK;
+    }
     context = EVP_PKEY_CTX_new_from_pkey(NULL, key->pkey, NULL);
     if (!context) {
         return STATUS_NO_MEMORY;

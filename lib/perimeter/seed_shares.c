@@ -114,13 +114,18 @@ static enum status share_open(const struct cluster_backup *backup, const struct 
 {
     const struct digest key_id = sha256(private_key_spki(key));
     struct dealt_share share;
+    enum status status;
 
     if (!share_find(backup, digest_view(&key_id), &share)) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the backup has no share for this key");
     }
-    if (hpke_open_by_identity(key, INFO_DEALT, digest_view(&share.context), share.sealed, value) !=
-            STATUS_OK ||
-        !share_matches(&share, value)) {
+    status =
+        hpke_open_by_identity(key, INFO_DEALT, digest_view(&share.context), share.sealed, value);
+    /* A token that fails says nothing about the backup. */
+    if (status == STATUS_IO) {
+        return status;
+    }
+    if (status != STATUS_OK || !share_matches(&share, value)) {
         return refuse(ret_refusal, REFUSAL_SHARE_DAMAGED, "key %s, in the backup",
                       hex_short(digest_view(&key_id)).text);
     }

@@ -38,6 +38,7 @@ libmnl/       nodeagent/helpers/port/
 nftables/     nodeagent/helpers/port/
 rbd/          nodeagent/helpers/rbd/
 curl/         lib/objects/ nodeagent/helpers/fetch/ cli/on_demand/
+p11-kit/      cli/perimeter/hardware_token.c cli/on_demand/
 uv.h          lib/client/ lib/transport/ lib/daemon/ tcd/ nodeagent/ cli/ web/ appliance/host/ tests/ bench/
 openssl/ssl.h lib/transport/ tests/ fuzz/ bench/
 openssl/      lib/base/ lib/crypto/ lib/attest/ lib/predict/ lib/transport/ tests/ fuzz/ bench/

@@ -229,7 +229,7 @@ TESTS += %D%/operations/hints.bats
 TESTS += %D%/recovery/lost_epochs.bats
 LONG_TESTS += %D%/recovery/lost_epochs_closed.bats
 # Retired root keys sign a rival chain of successions.
-TESTS += %D%/keys/successions.bats
+TESTS += %D%/keys/hardware_tokens.bats %D%/keys/successions.bats
 # Key holders verify the TPMs of closed members.
 TESTS += %D%/keys/custody.bats %D%/keys/withdrawal.bats
 LONG_TESTS += %D%/keys/custody_upgrade.bats

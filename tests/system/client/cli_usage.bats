@@ -173,7 +173,7 @@
 
 @test "the client starts without libcurl and libarchive, and names a missing one when it needs it" {
     libraries=$(ldd "$tccpctl")
-    refute grep -E 'libcurl|libarchive' <<<"$libraries"
+    refute grep -E 'libcurl|libarchive|libp11-kit' <<<"$libraries"
     : >libarchive.so.13
     LD_LIBRARY_PATH=$PWD t version
     expect 0

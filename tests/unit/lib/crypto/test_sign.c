@@ -1,7 +1,11 @@
 #include "tests/support/base/test.h"
 
+#include "lib/crypto/key_device.h"
 #include "lib/crypto/sign.h"
 #include "tests/support/base/hex.h"
+
+#include <openssl/ec.h>
+#include <openssl/evp.h>
 
 #define RFC6979_KEY                                                                                \
     "3059301306072a8648ce3d020106082a8648ce3d030107034200"                                         \
@@ -98,5 +102,57 @@ TEST(no_changed_byte_leaves_a_signature_standing)
                           STATUS_UNTRUSTED);
             message[i] ^= 0x80;
         }
+    }
+}
+
+struct soft_device {
+    const struct private_key *key;
+    unsigned short_numbers;
+};
+
+static enum status soft_sign(void *argument, const struct digest *digest,
+                             uint8_t ret_signature[2 * P256_NUMBER_SIZE])
+{
+    struct soft_device *device = argument;
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new(private_key_handle(device->key), NULL);
+    uint8_t der[SIGNATURE_SIZE_MAX];
+    const uint8_t *at = der;
+    size_t size = sizeof der;
+    ECDSA_SIG *numbers;
+
+    assert_int_equal(EVP_PKEY_sign_init(context), 1);
+    assert_int_equal(EVP_PKEY_sign(context, der, &size, digest->bytes, SHA256_SIZE), 1);
+    numbers = d2i_ECDSA_SIG(NULL, &at, (long)size);
+    (void)BN_bn2binpad(ECDSA_SIG_get0_r(numbers), ret_signature, P256_NUMBER_SIZE);
+    (void)BN_bn2binpad(ECDSA_SIG_get0_s(numbers), ret_signature + P256_NUMBER_SIZE,
+                       P256_NUMBER_SIZE);
+    device->short_numbers += ret_signature[0] == 0 || ret_signature[P256_NUMBER_SIZE] == 0;
+    ECDSA_SIG_free(numbers);
+    EVP_PKEY_CTX_free(context);
+    return STATUS_OK;
+}
+
+TEST(a_device_signs_only_with_its_own_key_and_also_with_numbers_that_begin_with_zero)
+{
+    OWN(private_key) struct private_key *inside = NULL, *other = NULL, *key = NULL;
+    OWN(public_key) struct public_key *public_half = NULL;
+    struct soft_device soft = {0};
+    const struct key_device device = {.sign = soft_sign, .argument = &soft};
+    const struct view message = view_string("sample");
+    OWN(bytes) struct bytes refused = {0};
+
+    assert_int_equal(private_key_generate(KEY_ECDSA_P256, &inside), STATUS_OK);
+    assert_int_equal(private_key_generate(KEY_ECDSA_P256, &other), STATUS_OK);
+    assert_int_equal(private_key_public(inside, &public_half), STATUS_OK);
+    assert_int_equal(private_key_of_device(public_half, &device, &key), STATUS_OK);
+    soft.key = other;
+    assert_int_equal(sign_message(key, message, &refused), STATUS_UNTRUSTED);
+
+    soft = (struct soft_device){inside, 0};
+    while (soft.short_numbers < 8) {
+        OWN(bytes) struct bytes signature = {0};
+
+        assert_int_equal(sign_message(key, message, &signature), STATUS_OK);
+        assert_int_equal(signature_check(public_half, message, bytes_view(&signature)), STATUS_OK);
     }
 }
