@@ -55,6 +55,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_networks.c %D%/admin/admin_networks.h \
 	%D%/admin/admin_nodes.c \
 	%D%/admin/admin_perimeter.c \
+	%D%/admin/strict_check.c %D%/admin/strict_check.h \
 	%D%/admin/admin_quotas.c \
 	%D%/admin/launch_version.c %D%/admin/launch_version.h \
 	%D%/admin/admin_slices.c %D%/admin/admin_slices.h \

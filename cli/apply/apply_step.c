@@ -169,13 +169,20 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     return client_vm_start(session, &target, &(struct start_options){0}, &result);
 }
 
+static enum profile_demand demand_of(const struct vm_launch_request *request)
+{
+    if (profile_demand_is_strict(request->proof_demand)) {
+        return request->proof_demand;
+    }
+    return request->context_needs_host_profile && !request->allows_ordinary_hosts
+               ? PROFILE_BY_CONTEXT
+               : PROFILE_OPTIONAL;
+}
+
 enum exit_code apply_step_prove(const struct cli *cli, struct client_session *session,
                                 const struct apply_survey *survey)
 {
-    const struct vm_launch_request *request = &survey->file->input.request;
-    const enum profile_demand demand =
-        request->context_needs_host_profile && !request->allows_ordinary_hosts ? PROFILE_BY_CONTEXT
-                                                                               : PROFILE_OPTIONAL;
+    const enum profile_demand demand = demand_of(&survey->file->input.request);
     OWN(launch_record) struct launch_record record = {.name = ""};
     OWN(recorded_vm) struct recorded_vm recorded = {.path = ""};
     char name[NAME_LENGTH_MAX + sizeof LAUNCH_RECORD_SUFFIX];

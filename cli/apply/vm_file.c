@@ -145,7 +145,8 @@ static enum status flag_read(const struct vm_file_reader *reader, const char *ke
     if (strcmp(key, "may-restart") == 0) {
         return option_append(reader, "no-restart", NULL);
     }
-    return config_has(reader->config, "policy") && strcmp(key, "allow-ordinary-hosts") != 0
+    return config_has(reader->config, "policy") && strcmp(key, "allow-ordinary-hosts") != 0 &&
+                   strcmp(key, "needs-strict") != 0
                ? config_error(reader->config, key, reader->error,
                               "false cannot override a policy file: remove this line")
                : STATUS_OK;

@@ -9,9 +9,10 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
-#include "lib/perimeter/closed_members.h"
+#include "lib/client/session/trust.h"
 #include "lib/perimeter/endorsement_request.h"
 #include "lib/perimeter/era.h"
+#include "lib/perimeter/strict_mode.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,7 +31,7 @@ struct rotate {
     Tccp__RotationStep step;        /* It owns the two documents. */
     struct manifest *manifest;
     struct digest seed; /* The one that is endorsed. */
-    struct bytes statement;
+    struct bytes statement, strict;
 };
 
 static void rotate_free(struct rotate *rotate)
@@ -40,6 +41,7 @@ static void rotate_free(struct rotate *rotate)
     tccp__signed_document__free_unpacked(rotate->step.manifest, NULL);
     tccp__signed_document__free_unpacked(rotate->step.endorsement, NULL);
     bytes_free(&rotate->statement);
+    bytes_free(&rotate->strict);
 }
 DEFINE_OWN_VALUE(rotate, rotate_free)
 
@@ -315,6 +317,7 @@ static enum exit_code state_carry(const struct rotate *rotate, struct client_ses
 
     step.rehearsal = !audit_path;
     step.closed_members = protobuf_data(bytes_view(&rotate->statement));
+    step.strict = protobuf_data(bytes_view(&rotate->strict));
     CLI_TRY(ask_patiently(rotate->session, "hand the state over",
                           ADMIN_REQUEST(handover_give, &step), &given));
     CLI_TRY(cluster_backup_download(rotate->cli, rotate->session, &backup));
@@ -343,6 +346,9 @@ static enum exit_code hand_over(const struct rotate *rotate, const char *to)
     CLI_TRY(cli_session_open_at(cli, to, &successor));
     CLI_TRY(session_ask_status(successor, &response));
     if (strcmp(response->status->phase, "running") != 0) {
+        if (rotate->strict.size > 0) {
+            CLI_TRY(strict_level_require(rotate->session, "hand the state over"));
+        }
         CLI_TRY(unlock_signatures(cli, successor, option_value(cli, "endorsement"),
                                   rotate->step.endorsement));
         CLI_TRY(state_carry(rotate, successor, NULL, &era));
@@ -405,6 +411,10 @@ static enum exit_code documents_load(struct rotate *rotate)
         return EXIT_DONE;
     }
     CLI_TRY(endorsement_load(rotate, endorsement));
+    (void)snprintf(path, sizeof path, "%s" STRICT_SUFFIX, endorsement);
+    if (file_exists(path)) {
+        CLI_TRY(file_load(&cli->client, path, STRICT_SIZE_MAX, &rotate->strict));
+    }
     (void)snprintf(path, sizeof path, "%s" CLOSED_MEMBERS_SUFFIX, endorsement);
     return file_exists(path)
                ? file_load(&cli->client, path, CLOSED_MEMBERS_SIZE_MAX, &rotate->statement)

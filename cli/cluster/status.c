@@ -37,6 +37,7 @@ static void problem_add(void *argument, const struct problem *problem)
 static const struct answer_rule status_rules[] = {
     {"perimeter_name", .key = "name"},
     {"perimeter_id", .show = SHOW_NEVER},
+    {"strict", .show = SHOW_NEVER},
     {"level", .show = SHOW_NEVER},
     {"members", .show = SHOW_NEVER},
     /* These show as problems. */
@@ -49,6 +50,7 @@ static const struct answer_rule status_rules[] = {
     {"seed_has_former_holders", .show = SHOW_NEVER},
     {"vms_sought", .show = SHOW_NEVER},
     {"vms_firewall_partial", .show = SHOW_NEVER},
+    {"strict_statement_missing", .show = SHOW_NEVER},
     {"for_customer", .show = SHOW_NEVER},
     {"nodes_expired", .show = SHOW_NEVER},
     {"nodes_disk_low", .show = SHOW_NEVER},
@@ -79,6 +81,7 @@ static struct value *status_value(const Tccp__StatusReply *reply, const Tccp__Me
     /* The released key vms_stopped includes paused VMs. */
     value_set_number(object, "vms_off", reply->vms_stopped - reply->vms_paused);
     value_set_number(object, "level", reply->level ? reply->level : 1);
+    value_set_string(object, "strict", *reply->strict ? reply->strict : "no");
     if (quorum.voters) {
         value_set_number(object, "members", quorum.voters);
         value_set_number(object, "members_answering", quorum.answering);
@@ -102,6 +105,7 @@ static const struct column status_columns[] = {
     {"LAST BACKUP", "backup_fetched_at", COLUMN_WIDE},
     {"ROLLBACK SUSPECTED", "rollback_suspected_at", 0},
     {"DEVELOPMENT", "development", 0},
+    {"STRICT", "strict", 0},
     {"PHASE", "phase", 0},
     {"MEMBER", "member", 0},
     {"LEADER", "leader", 0},

@@ -64,7 +64,13 @@ struct user_settings cli_settings(const struct cli *cli)
 
 bool setting_needs_host_profile(const struct cli *cli)
 {
-    return cli->context && config_flag(cli->context, "needs-host-profile");
+    return setting_needs_strict(cli) ||
+           (cli->context && config_flag(cli->context, "needs-host-profile"));
+}
+
+bool setting_needs_strict(const struct cli *cli)
+{
+    return cli->context && config_flag(cli->context, "needs-strict");
 }
 
 enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectation *expectation)
@@ -125,6 +131,7 @@ enum exit_code config_run(struct cli *cli)
         {"IDENTITY", "identity", 0},
         {"TIMEOUT", "timeout", 0},
         {"NEEDS HOST PROFILE", "needs_host_profile", 0},
+        {"NEEDS STRICT", "needs_strict", 0},
         {"SUCCESSION PIN", "succession_pin", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
@@ -142,6 +149,7 @@ enum exit_code config_run(struct cli *cli)
     value_set_string(object, "identity", setting_identity(cli));
     value_set_number(object, "timeout", cli->client.timeout_s);
     value_set_bool(object, "needs_host_profile", setting_needs_host_profile(cli));
+    value_set_bool(object, "needs_strict", setting_needs_strict(cli));
     value_set_string(object, "succession_pin", user_succession_text(CLI_SETTINGS(cli)));
     return output_object(cli, object, columns);
 }

@@ -21,6 +21,8 @@ struct user_settings cli_settings(const struct cli *cli);
 
 /* Whether the context demands the host profile of new VMs and of proofs. */
 bool setting_needs_host_profile(const struct cli *cli);
+/* Whether it also demands strict mode, which implies the host profile. */
+bool setting_needs_strict(const struct cli *cli);
 /* Calls remember_load() with the pinned perimeter. */
 enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectation *expectation);
 

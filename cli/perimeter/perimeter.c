@@ -31,13 +31,14 @@ static const struct column columns[] = {
     {"POLICIES", "policies", 0},
     {"REFERENCES", "references", COLUMN_WIDE},
     {"DEVELOPMENT", "development", 0},
+    {"STRICT", "strict", 0},
     {"DIGEST", "digest", COLUMN_WIDE},
     {"ENDORSED", "endorsed", 0},
     {"ENDORSEMENT", "endorsement", 0},
     {NULL, NULL, 0},
 };
 
-enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle)
+enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle, const char *strict)
 {
     OWN(value) struct value *object = value_object();
     OWN(bytes) struct bytes text = {0};
@@ -52,6 +53,9 @@ enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle)
     manifest_describe(object, bundle->manifest);
     value_set_bool(object, "expired", bundle->manifest_expired);
     value_set_bool(object, "endorsed", bundle->endorsed);
+    if (strict) {
+        value_set_string(object, "strict", strict);
+    }
     if (bundle->endorsed) {
         endorsement_describe(object, &bundle->endorsement);
     }
@@ -83,7 +87,7 @@ enum exit_code perimeter_verify(struct cli *cli)
 
     CLI_TRY(file_load(&cli->client, path, BUNDLE_SIZE_MAX, &bytes));
     CLI_TRY(bundle_verify(cli, phrase_of("verify %s", path).text, bytes_view(&bytes), &bundle));
-    return bundle_show(cli, bundle);
+    return bundle_show(cli, bundle, NULL);
 }
 
 /* --- perimeter bundle --- */
@@ -120,7 +124,7 @@ static enum exit_code bundle_write(const struct cli *cli, const struct root_file
     CLI_TRY(cli_check_either(cli, "make this bundle", status, &refusal));
     CLI_TRY(file_store_message(&cli->client, path, &tccp__perimeter_bundle__descriptor,
                                bytes_view(&bytes)));
-    return bundle_show(cli, bundle);
+    return bundle_show(cli, bundle, NULL);
 }
 
 static enum exit_code perimeter_bundle(struct cli *cli)
@@ -190,6 +194,7 @@ OPTIONS(perimeter_show_options) = {
     {"text", 0, NULL, "print the manifest's text"},
     {"out", 0, "FILE", "save the bundle to this file"},
     {"closed", 0, "FILE", "verify the statement on closed members, and save it to this file"},
+    {"strict", 0, "FILE", "verify the statement on strict mode, and save it to this file"},
     {"allow-expired", 0, NULL, "accept an expired manifest"},
     {"allow-unendorsed", 0, NULL, "accept a bundle without a valid endorsement"},
     OPTIONS_END,
@@ -199,6 +204,9 @@ OPTIONS(perimeter_apply_options) = {
     {"closed", 0, "FILE",
      "apply this statement on closed members (default: the .closed file beside the manifest or the "
      "endorsement)"},
+    {"strict", 0, "FILE",
+     "apply this statement on strict mode, which cannot be undone (default: the .strict file "
+     "beside the manifest or the endorsement)"},
     {"succession", 0, "FILE",
      "apply this change of keys from `ete succeed`; repeatable, oldest first"},
     {"with", 0, "FILE", "upload this reference set first; repeatable"},

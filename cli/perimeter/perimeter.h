@@ -10,7 +10,8 @@
 /* Verifies a bundle against the pinned id and what was seen before, and remembers it. */
 enum exit_code bundle_verify(const struct cli *cli, const char *what, struct view bytes,
                              struct bundle **ret_bundle);
-/* Prints what a verified bundle says; with --text the manifest's text. */
-enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle);
+/* Prints what a verified bundle says; with --text the manifest's text. `strict` is the name of the
+ * mode, or NULL if it is not known. */
+enum exit_code bundle_show(const struct cli *cli, const struct bundle *bundle, const char *strict);
 
 #endif

@@ -1,7 +1,6 @@
 /* `perimeter show` and `perimeter apply`: what is in force in a running cluster. */
 #include "cli/common/connect.h"
 #include "cli/common/settings.h"
-#include "cli/perimeter/closed_review.h"
 #include "cli/perimeter/effect.h"
 #include "cli/perimeter/perimeter.h"
 #include "cli/perimeter/perimeter_commands.h"
@@ -10,7 +9,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/client/session/trust.h"
-#include "lib/perimeter/closed_members.h"
+#include "lib/perimeter/strict_mode.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -54,6 +53,21 @@ static enum exit_code statement_save(const struct cli *cli, struct client_sessio
                : report_either(cli, "save the statement", status, &refusal);
 }
 
+static enum exit_code strict_save(const struct cli *cli, struct client_session *session,
+                                  const struct bundle *bundle, const char *path)
+{
+    OWN(bytes) struct bytes closed = {0}, strict = {0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum strict_mode mode;
+    enum status status;
+
+    CLI_TRY(statements_ask(session, &closed, &strict));
+    status = strict_statement_check(bytes_view(&strict), bundle, &mode, &refusal);
+    CLI_TRY(cli_check_either(cli, "save the statement", status, &refusal));
+    return file_store_message(&cli->client, path, &tccp__signed_document__descriptor,
+                              bytes_view(&strict));
+}
+
 static enum exit_code show_online(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
@@ -61,6 +75,7 @@ static enum exit_code show_online(const struct cli *cli)
     OWN(bundle) struct bundle *bundle = NULL;
     const char *out = option_value(cli, "out");
     OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *state = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(session_ask(session, SESSION_READ, "read the perimeter", ADMIN_EMPTY(perimeter_get),
@@ -75,7 +90,12 @@ static enum exit_code show_online(const struct cli *cli)
     if (option_value(cli, "closed")) {
         CLI_TRY(statement_save(cli, session, bundle, option_value(cli, "closed")));
     }
-    return bundle_show(cli, bundle);
+    if (option_value(cli, "strict")) {
+        CLI_TRY(strict_save(cli, session, bundle, option_value(cli, "strict")));
+    }
+    /* Unlike the statement, the status is available without a leader. */
+    CLI_TRY(session_ask_status(session, &state));
+    return bundle_show(cli, bundle, *state->status->strict ? state->status->strict : "no");
 }
 
 enum exit_code perimeter_show(struct cli *cli)
@@ -84,6 +104,10 @@ enum exit_code perimeter_show(struct cli *cli)
         return report_usage(cli,
                             "--closed asks the coordinator: a bundle does not hold the statement");
     }
+    if (argument_at(cli, 0) && option_value(cli, "strict")) {
+        return report_usage(cli,
+                            "--strict asks the coordinator: a bundle does not hold the statement");
+    }
     return argument_at(cli, 0) ? perimeter_verify(cli) : show_online(cli);
 }
 
@@ -91,7 +115,7 @@ enum exit_code perimeter_show(struct cli *cli)
 
 struct change {
     Tccp__SignedDocument *manifest, *endorsement;
-    struct bytes closed_members;
+    struct bytes closed_members, strict;
     size_t succession_count;
     Tccp__SignedDocument *successions[SUCCESSION_COUNT_MAX];
 };
@@ -99,6 +123,7 @@ struct change {
 static void change_free(struct change *change)
 {
     bytes_free(&change->closed_members);
+    bytes_free(&change->strict);
     tccp__signed_document__free_unpacked(change->manifest, NULL);
     tccp__signed_document__free_unpacked(change->endorsement, NULL);
     for (size_t i = 0; i < change->succession_count; i++) {
@@ -107,19 +132,20 @@ static void change_free(struct change *change)
 }
 DEFINE_OWN_VALUE(change, change_free)
 
-static enum exit_code statement_load(const struct cli *cli, struct bytes *ret_bytes)
+/* The default file has the name of a document, and the option's name as its suffix. */
+static enum exit_code statement_load(const struct cli *cli, const char *option,
+                                     enum document_kind kind, struct bytes *ret_bytes)
 {
     const char *const documents[] = {argument_at(cli, 0), option_value(cli, "endorsement")};
-    const char *path = option_value(cli, "closed");
+    const char *path = option_value(cli, option);
     char beside[PATH_MAX];
 
     for (size_t i = 0; !path && i < ARRAY_SIZE(documents); i++) {
         if (documents[i] &&
-            snprintf(beside, sizeof beside, "%s" CLOSED_MEMBERS_SUFFIX, documents[i]) <
-                (int)sizeof beside &&
+            snprintf(beside, sizeof beside, "%s.%s", documents[i], option) < (int)sizeof beside &&
             file_exists(beside)) {
             path = beside;
-            note(cli, "The statement on closed members is taken from %s.", path);
+            note(cli, "The %s is taken from %s.", document_kind_name(kind), path);
         }
     }
     return path ? file_load(&cli->client, path, CLOSED_MEMBERS_SIZE_MAX, ret_bytes) : EXIT_DONE;
@@ -130,10 +156,12 @@ static enum exit_code change_load(const struct cli *cli, struct change *ret_chan
     const char *manifest = argument_at(cli, 0), *endorsement = option_value(cli, "endorsement");
     const char *succession;
 
-    CLI_TRY(statement_load(cli, &ret_change->closed_members));
-    if (!manifest && !endorsement && ret_change->closed_members.size == 0) {
-        return report_usage(
-            cli, "nothing is to be applied: give a signed manifest, --endorsement or --closed");
+    CLI_TRY(statement_load(cli, "closed", DOCUMENT_CLOSED_MEMBERS, &ret_change->closed_members));
+    CLI_TRY(statement_load(cli, "strict", DOCUMENT_STRICT, &ret_change->strict));
+    if (!manifest && !endorsement && ret_change->closed_members.size == 0 &&
+        ret_change->strict.size == 0) {
+        return report_usage(cli, "nothing is to be applied: give a signed manifest, --endorsement, "
+                                 "--closed or --strict");
     }
     if (manifest) {
         CLI_TRY(signed_document_load(cli, manifest, &ret_change->manifest));
@@ -168,9 +196,9 @@ static enum exit_code references_upload(const struct cli *cli)
 }
 
 /* A cluster that has just been founded takes a moment to raise its command level. */
-static enum exit_code level_await(const struct cli *cli)
+static enum exit_code level_await(const struct cli *cli, unsigned level)
 {
-    enum { STATEMENT_LEVEL = 7, PAUSE_MS = 200 };
+    enum { PAUSE_MS = 200 };
     OWN(client_session) struct client_session *session = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -179,13 +207,28 @@ static enum exit_code level_await(const struct cli *cli)
 
         CLI_TRY(session_ask(session, SESSION_READ, "read the command level", ADMIN_EMPTY(status),
                             &response));
-        if (response->status->level >= STATEMENT_LEVEL) {
+        if (response->status->level >= level) {
             return EXIT_DONE;
         }
-        session_set_waiting(session, "the command level is still too low for closed members",
+        session_set_waiting(session, "the command level is still too low for the statement",
                             "`tccpctl cluster members` shows which member is behind or holds it");
         uv_sleep(PAUSE_MS);
     }
+}
+
+static enum exit_code level_check(const struct cli *cli, const struct change *change)
+{
+    enum { CLOSED_MEMBERS_LEVEL = 7 };
+    OWN(client_session) struct client_session *session = NULL;
+
+    if (!change->manifest && !change->endorsement && option_is_set(cli, "wait")) {
+        return level_await(cli, change->strict.size > 0 ? STRICT_LEVEL : CLOSED_MEMBERS_LEVEL);
+    }
+    if (change->strict.size == 0) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return strict_level_require(session, "apply this");
 }
 
 static const char *signatures_hint(const struct change *change)
@@ -205,15 +248,14 @@ enum exit_code perimeter_apply_run(struct cli *cli)
 
     CLI_TRY(accepted_read(cli, &accepted));
     CLI_TRY(change_load(cli, &change));
-    if (!change.manifest && !change.endorsement && option_is_set(cli, "wait")) {
-        CLI_TRY(level_await(cli));
-    }
+    CLI_TRY(level_check(cli, &change));
     if (!is_dry_run) {
         CLI_TRY(references_upload(cli));
     }
     apply.manifest = change.manifest;
     apply.endorsement = change.endorsement;
     apply.closed_members = protobuf_data(bytes_view(&change.closed_members));
+    apply.strict = protobuf_data(bytes_view(&change.strict));
     apply.successions = change.successions;
     apply.n_successions = change.succession_count;
     apply.n_accept = accepted.count;

@@ -485,8 +485,8 @@ enum exit_code vm_get(struct cli *cli)
 OPTIONS(vm_proof_options) = {
     KEY_FILE_OPTION,
     {"needs-host-profile", 0, NULL, "exit with status 3 unless the proof shows the host profile"},
-    {"allow-ordinary-hosts", 0, NULL,
-     "accept a proof without it, even if the context sets needs-host-profile"},
+    {"needs-strict", 0, NULL, "exit with status 3 unless the proof shows strict mode"},
+    {"allow-ordinary-hosts", 0, NULL, "ignore needs-host-profile and needs-strict in the context"},
     {"rescue", 0, "DIR", "expect the proof of a rescue boot from the sealed image in DIR"},
     OPTIONS_END,
 };

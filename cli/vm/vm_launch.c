@@ -191,6 +191,8 @@ static const struct option_spec shared_options[] = {
     {"label", 0, "KEY=VALUE", "give the VM this label, which the operator can read; repeatable"},
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},
     VM_POLICY_OPTIONS,
+    {"needs-strict", 0, NULL,
+     "send nothing unless the perimeter is in strict mode; implies --needs-host-profile"},
     {"allow-ordinary-hosts", 0, NULL,
      "do not require the host profile, even if the image, the context or the perimeter calls "
      "for it; root on an ordinary node can then read the VM and its image"},

@@ -23,6 +23,7 @@ static const struct column columns[] = {
     {"HOST PROFILE", "host_profile", 0},
     {"ROLLBACK", "rollback", 0},
     {"ROLLBACK SUSPECTED", "rollback_suspected_at", COLUMN_ALONE},
+    {"STRICT", "strict", 0},
     {"DEVELOPMENT", "development", 0},
     {"AUDIT LEAF", "audit_leaf", 0},
     {"TREE SIZE", "tree_size", 0},
@@ -60,6 +61,7 @@ static struct value *proof_value(const struct verified_proof *proof)
     value_set_bool(object, "host_profile", report->closed_hosts);
     value_set_string(object, "rollback", rollback_word(report));
     value_set_time(object, "rollback_suspected_at", report->rollback_suspected_s);
+    value_set_bool(object, "strict", report->strict);
     value_set_bool(object, "development", report->development);
     value_set_number(object, "audit_leaf", report->leaf_index);
     value_set_number(object, "tree_size", report->tree_size);
@@ -78,14 +80,20 @@ enum exit_code proof_show(const struct cli *cli, const struct verified_proof *pr
 
 enum profile_demand profile_demand_of(struct spec_text given)
 {
+    const bool is_overridden = spec_text_has(&given, "allow-ordinary-hosts") ||
+                               option_is_set(given.cli, "allow-ordinary-hosts");
+
+    if (spec_text_has(&given, "needs-strict")) {
+        return PROFILE_STRICT_BY_REQUEST;
+    }
+    if (!is_overridden && setting_needs_strict(given.cli)) {
+        return PROFILE_STRICT_BY_CONTEXT;
+    }
     if (spec_text_has(&given, "needs-host-profile")) {
         return PROFILE_BY_REQUEST;
     }
-    return setting_needs_host_profile(given.cli) &&
-                   !spec_text_has(&given, "allow-ordinary-hosts") &&
-                   !option_is_set(given.cli, "allow-ordinary-hosts")
-               ? PROFILE_BY_CONTEXT
-               : PROFILE_OPTIONAL;
+    return !is_overridden && setting_needs_host_profile(given.cli) ? PROFILE_BY_CONTEXT
+                                                                   : PROFILE_OPTIONAL;
 }
 
 /* Zeroes without --rescue. */

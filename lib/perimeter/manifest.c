@@ -169,3 +169,14 @@ bool manifest_policy_enforces_sets(const struct manifest_policy *policy)
     }
     return false;
 }
+
+bool manifest_policy_has_nodes(const struct manifest *manifest,
+                               const struct manifest_policy *policy)
+{
+    for (size_t i = 0; i < manifest->node_count; i++) {
+        if (manifest->nodes[i].policy == policy) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -189,6 +189,8 @@ bool manifest_accepts_expired_ek(const struct manifest *manifest, struct view ek
 /* The policy's entry for this set. */
 const struct manifest_reference *manifest_policy_reference(const struct manifest_policy *policy,
                                                            const struct digest *digest);
+bool manifest_policy_has_nodes(const struct manifest *manifest,
+                               const struct manifest_policy *policy);
 /* Whether the policy names a set that is not merely staged. */
 bool manifest_policy_enforces_sets(const struct manifest_policy *policy);
 /* Of a node's attributes, or NULL. */

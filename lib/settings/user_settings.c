@@ -20,6 +20,7 @@ static const struct config_key config_keys[] = {
     {.name = "passphrase-command", .type = CONFIG_STRING, .may_hold_secret = true},
     {.name = "format", .type = CONFIG_STRING},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
+    {.name = "needs-strict", .type = CONFIG_FLAG},
 };
 
 const char *environment_value(const char *name)

@@ -13,6 +13,7 @@
  *     --identity  TCCP_IDENTITY   identity = "/path/alice.key"
  *     -o          TCCP_FORMAT     format = "table"
  *                                 needs-host-profile = true
+ *                                 needs-strict = true
  */
 #ifndef TCCP_SETTINGS_USER_SETTINGS_H
 #define TCCP_SETTINGS_USER_SETTINGS_H

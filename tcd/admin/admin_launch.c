@@ -373,6 +373,18 @@ static enum status profile_check(const struct launch *launch, const struct launc
                     : STATUS_NOT_READY;
 }
 
+/* A member whose state is from before strict mode must not release a key that was made for it. */
+static enum status strict_check(const struct admin *admin, const struct ticket *ticket,
+                                struct refusal *ret_refusal)
+{
+    if (ticket->is_strict && (!launch_policy_needs_closed_hosts(&ticket->policy) ||
+                              consensus_strict_mode(admin->consensus) == STRICT_OFF)) {
+        return refuse(ret_refusal, REFUSAL_NOT_STRICT,
+                      "the VM's key was made for strict mode, which is not in force");
+    }
+    return STATUS_OK;
+}
+
 static enum status authorize_launch(struct launch *launch, const struct ticket *ticket,
                                     struct refusal *ret_refusal)
 {
@@ -394,6 +406,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     TRY(guest_take(admin_registry(admin), &launch->request, &command->launch_authorized.guest,
                    ret_refusal));
     TRY(profile_check(launch, &ticket->policy, ret_refusal));
+    TRY(strict_check(admin, ticket, ret_refusal));
     if (unknown_vms_contain(call->session->admin->reconciler->unknown, &launch->vm)) {
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
                       "a node holds it, frozen, from before the coordinator's recovery: an "
@@ -408,6 +421,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     command->launch_authorized.request = protobuf_view(call->request->vm_launch->request);
     command->launch_authorized.image = launch->request.image;
     command->launch_authorized.policy = ticket->policy;
+    command->launch_authorized.is_strict = ticket->is_strict;
     entropy_fill(command->launch_authorized.pseudonym, sizeof command->launch_authorized.pseudonym);
     command->launch_authorized.ticket_expiry_s = ticket->expiry_s;
     if (call->request->vm_launch->stays_stopped) {

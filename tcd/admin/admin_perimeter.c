@@ -6,6 +6,7 @@
 #include "tcd/admin/admin_effect.h"
 #include "tcd/admin/change_check.h"
 #include "tcd/admin/rotation_check.h"
+#include "tcd/admin/strict_check.h"
 
 #include <stdlib.h>
 
@@ -116,6 +117,8 @@ static void application_conclude(const struct application *application)
     command.manifest_applied.former_seeds = bytes_view(&application->former_seeds);
     command.manifest_applied.closed_members =
         protobuf_view(application->call->request->perimeter_apply->closed_members);
+    command.manifest_applied.strict =
+        protobuf_view(application->call->request->perimeter_apply->strict);
     admin_effect_of_documents(application->call, &command, application->after->bundle->manifest,
                               application->since_ms);
 }
@@ -210,6 +213,22 @@ static enum status check_stays_closed(const struct application *application,
                                 ret_refusal);
 }
 
+static enum status check_strict(const struct application *application, struct refusal *ret_refusal)
+{
+    const struct registry *registry = admin_registry(application->call->session->admin);
+    const Tccp__PerimeterApply *request = application->call->request->perimeter_apply;
+    const struct strict_change change = {
+        .statement = protobuf_view(request->strict),
+        .closed_members = request->closed_members.len > 0
+                              ? protobuf_view(request->closed_members)
+                              : bytes_view(&registry_perimeter(registry)->closed_members),
+        .after = application->after->bundle,
+        .has_manifest = request->manifest != NULL,
+    };
+
+    return strict_change_check(registry, &change, ret_refusal);
+}
+
 /* All but what the leader's TPM has to say. */
 static enum status application_check(struct application *application, struct refusal *ret_refusal)
 {
@@ -225,6 +244,7 @@ static enum status application_check(struct application *application, struct ref
     }
     TRY(in_force_after(admin, documents, &application->after, ret_refusal));
     TRY(check_stays_closed(application, ret_refusal));
+    TRY(check_strict(application, ret_refusal));
     TRY(change_check(admin, application->after->bundle, documents->endorsement.size > 0,
                      ret_refusal));
     if (application->after->bundle->manifest->epoch <=
@@ -277,6 +297,7 @@ void admin_closed_members_get(struct admin_call *call)
 
     if (perimeter) {
         reply.statement = protobuf_data(bytes_view(&perimeter->closed_members));
+        reply.strict = protobuf_data(bytes_view(&perimeter->strict));
     }
     admin_answer(call, &reply.base);
 }

@@ -189,6 +189,7 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
     const struct registry *registry = admin_registry(admin);
     const struct perimeter *perimeter = registry_perimeter(registry);
     const struct in_force *in_force = consensus_documents(admin->consensus);
+    const enum strict_mode strict = consensus_strict_mode(admin->consensus);
     struct digest digest = registry_digest(registry), root = merkle_root(registry_audit(registry));
     Tccp__StatusReply reply = tally->reply;
     struct replica_statistics statistics = {0};
@@ -229,6 +230,8 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
     reply.audit_size = registry_audit(registry)->size;
     reply.audit_root = digest_data(&root);
     reply.rollback_suspected_at_s = registry_perimeter(registry)->rollback_suspected_s;
+    reply.strict = protobuf_string(strict_mode_name(strict));
+    reply.strict_statement_missing = strict == STRICT_OFF && registry_is_strict(registry);
     reply.lost_since_s = registry_perimeter(registry)->lost.since_s;
     reply.unreviewed_since_s = lost_history_unreviewed_s(registry, &call->session->key_id);
     reply.for_customer = call->session->caller == CALLER_CUSTOMER;

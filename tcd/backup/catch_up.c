@@ -81,6 +81,7 @@ static bool documents_next(const struct catch_up *goal, const struct perimeter *
     if (goal->bundle->manifest->epoch > perimeter->epoch) {
         change->former_seeds = bytes_view(&perimeter->successor.former_seeds);
         change->closed_members = bytes_view(&perimeter->successor.closed_members);
+        change->strict = bytes_view(&perimeter->successor.strict);
     }
     change->catches_up = true;
     change->endorsement = goal->documents.endorsement;

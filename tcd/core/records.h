@@ -11,7 +11,7 @@
 /* The epoch to which the state was handed over, and what its first command needs. */
 struct successor {
     uint64_t epoch; /* 0: there is none. */
-    struct bytes former_seeds, closed_members;
+    struct bytes former_seeds, closed_members, strict;
 };
 
 /* What is in force (docs/internals/protocol.md, section 1). */
@@ -38,8 +38,10 @@ struct perimeter {
     struct bytes endorsement; /* a SignedDocument; empty before the first */
     /* The last statement on closed members, or empty. Whoever uses it verifies it. */
     struct bytes closed_members;
-    struct bytes recovery_order; /* The SignedDocument of the last recovery; it may be empty. */
-    uint64_t epoch;              /* its epoch; 0 before the first */
+    struct bytes strict;          /* The same holds for the last statement on strict mode. */
+    uint64_t strict_lapsed_epoch; /* The last epoch in which strict mode lapsed, or 0. */
+    struct bytes recovery_order;  /* The SignedDocument of the last recovery; it may be empty. */
+    uint64_t epoch;               /* its epoch; 0 before the first */
     uint64_t endorsed_until_s;
     struct digest tc_keys; /* SHA-256 of tc_sign and tc_kem, each length-prefixed */
 
@@ -291,6 +293,9 @@ struct disk {
     struct {
         uint64_t made, accepted;
     } marks; /* See rollback_marks.h. */
+    /* Its key was made in strict mode in this epoch, and only strict VMs have had it. The key of a
+     * boot disk is that of its VM. */
+    bool is_strict;
 
     /* The rest is zero for a boot disk. */
     struct bytes deed;   /* its key, for its owners; empty: it was removed */
@@ -552,6 +557,8 @@ bool vm_disk_lasts(const struct vm *vm);
 bool vm_disk_is_local(const struct vm *vm);
 /* Whether a migration copies its disks. An ephemeral disk is copied unless it is an overlay. */
 bool vm_disk_is_copied(const struct vm *vm);
+/* Its own key and those of its data disks are strict. */
+bool vm_keys_are_strict(const struct vm *vm);
 unsigned vm_data_disk_count(const struct vm *vm);
 /* The boot disk for an id of zeroes, else a data disk that is attached to the VM, or NULL. */
 const struct disk *vm_disk_by_id(const struct vm *vm, const struct digest *id);

@@ -97,6 +97,9 @@ const struct registry_counters *registry_counters(const struct registry *registr
 /* ---- Reading. NULL where there is none. A *_next() starts with *cursor = 0. ---- */
 
 const struct perimeter *registry_perimeter(const struct registry *registry);
+/* Whether a statement on strict mode was ever applied. The members' rules hold from then on, also
+ * during a lapse. */
+bool registry_is_strict(const struct registry *registry);
 struct scope registry_scope(const struct registry *registry);
 /* Fills the versions that the command rests on (manifest, succession, epoch) from the state. */
 void registry_rest(const struct registry *registry, struct rests *rests);

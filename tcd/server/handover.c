@@ -5,6 +5,7 @@
  * Invariants:
  * - The new seed never reaches an old member, and no volume or MAC of a member outlives its epoch.
  * - The seeds of a closed epoch go only to an epoch that the key holders have stated to be closed.
+ *   Those of a strict epoch also need their statement on strict mode.
  * - The successor continues only a state that was stopped for it, so no acknowledged change is
  *   lost. The old members keep that state, and can hand it over again.
  * - Anybody who has an earlier seed can forge such a state. So the successor applies the new
@@ -15,6 +16,7 @@
 #include "lib/perimeter/closed_members.h"
 #include "tcd/admin/change_check.h"
 #include "tcd/admin/rotation_check.h"
+#include "tcd/admin/strict_check.h"
 #include "tcd/backup/handover_check.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/replication/replica_import.h"
@@ -56,8 +58,12 @@ static enum status seeds_wrap(const struct tcd *tcd, const struct bundle *next,
 
 /* The successor accepts the manifest without the review that `perimeter apply` would give it. */
 static enum status manifest_review(const struct registry *registry, const struct in_force *next,
-                                   struct refusal *ret_refusal)
+                                   const Tccp__RotationStep *step, struct refusal *ret_refusal)
 {
+    const struct strict_change strict = {.statement = protobuf_view(step->strict),
+                                         .closed_members = protobuf_view(step->closed_members),
+                                         .after = next->bundle,
+                                         .has_manifest = true};
     struct command command = {.kind = COMMAND_MANIFEST_APPLIED};
     OWN(split_bundle) struct split_bundle parts = {0};
     OWN(command) struct command *decoded = NULL;
@@ -75,9 +81,11 @@ static enum status manifest_review(const struct registry *registry, const struct
         }
     }
     TRY(change_check_operators(registry, next->bundle->manifest, ret_refusal));
+    TRY(strict_change_check(registry, &strict, ret_refusal));
     TRY(split_bundle_of(bytes_view(&next->bundle_bytes), &parts));
     command.manifest_applied.manifest = bytes_view(&parts.manifest);
     command.manifest_applied.endorsement = bytes_view(&parts.endorsement);
+    command.manifest_applied.strict = strict.statement;
     TRY(command_encode(&command, &bytes));
     TRY(command_decode(bytes_view(&bytes), &decoded));
     *ret_refusal = registry_check_documents(registry, &decoded->manifest_applied);
@@ -114,7 +122,7 @@ static enum status give(struct admin_call *call, struct refusal *ret_refusal)
         return STATUS_OK;
     }
     TRY(closed_check(tcd, protobuf_view(step->closed_members), next->bundle, ret_refusal));
-    TRY(manifest_review(tcd_registry(tcd), next, ret_refusal));
+    TRY(manifest_review(tcd_registry(tcd), next, step, ret_refusal));
     TRY(seeds_wrap(tcd, next->bundle, &former_seeds));
     if (step->rehearsal) {
         rotation_answer(call, NULL, bytes_view(&former_seeds));
@@ -123,6 +131,7 @@ static enum status give(struct admin_call *call, struct refusal *ret_refusal)
     command.handed_over.epoch = next->bundle->manifest->epoch;
     command.handed_over.former_seeds = bytes_view(&former_seeds);
     command.handed_over.closed_members = protobuf_view(step->closed_members);
+    command.handed_over.strict = protobuf_view(step->strict);
     registry_rest(tcd_registry(tcd), &command.rests);
     consensus_propose(&tcd->consensus, &command, on_handed_over, call);
     return STATUS_OK;

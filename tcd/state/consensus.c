@@ -120,3 +120,17 @@ const struct consensus_calls *consensus_raft_calls(void)
 
     return &calls;
 }
+
+enum strict_mode consensus_strict_mode(const struct consensus *consensus)
+{
+    const struct registry *registry = consensus_registry(consensus);
+    const struct in_force *in_force = consensus_in_force(consensus);
+    enum strict_mode mode = STRICT_OFF;
+
+    if (!in_force || strict_statement_check(bytes_view(&registry_perimeter(registry)->strict),
+                                            in_force->bundle, &mode, NULL) != STATUS_OK) {
+        return STRICT_OFF;
+    }
+    /* A restored epoch may be the one that a rotation had ended because of a lapse. */
+    return registry_seed_is_replaced(registry) ? STRICT_LAPSED : mode;
+}

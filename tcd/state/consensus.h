@@ -11,6 +11,7 @@
 #ifndef TCCP_TCD_CONSENSUS_H
 #define TCCP_TCD_CONSENSUS_H
 
+#include "lib/perimeter/strict_mode.h"
 #include "tcd/state/proposals.h"
 
 struct consensus;
@@ -107,5 +108,7 @@ const char *consensus_leader_address(const struct consensus *consensus);
 /* The documents in force, as far as this member knows; NULL until it belongs to a cluster. Without
  * a leader, a member that has started has not applied all of its log. */
 const struct in_force *consensus_documents(const struct consensus *consensus);
+/* What the key holders have stated about the documents in force. It verifies their signatures. */
+enum strict_mode consensus_strict_mode(const struct consensus *consensus);
 
 #endif

@@ -114,6 +114,7 @@ static enum status image_read(struct run_request *run, const char *subnet_id)
     run->image = file.source.image.image;
     run->instance.image = protobuf_data(digest_view(&run->image));
     run->instance.needs_host_profile = request->proof_demand != PROFILE_OPTIONAL;
+    run->instance.needs_strict = profile_demand_is_strict(request->proof_demand);
     TRY(ec2_network_choose(call, subnet_id,
                            settings->network_count > 0 ? settings->networks[0] : NULL, &network));
     (void)snprintf(run->network, sizeof run->network, "%s", network);

@@ -47,7 +47,11 @@ void ec2_labels_make(const Tccp__Ec2Records *records, const Tccp__Ec2Record *ins
     own_put(ret_labels, "user-data", fields->has_user_data ? "yes" : "");
     own_put(ret_labels, "no-termination", fields->disables_termination ? "yes" : "");
     own_put(ret_labels, "no-stop", fields->disables_stop ? "yes" : "");
-    own_put(ret_labels, "host-profile", fields->needs_host_profile ? "yes" : "");
+    if (fields->needs_strict) {
+        own_put(ret_labels, "host-profile", "strict");
+    } else {
+        own_put(ret_labels, "host-profile", fields->needs_host_profile ? "yes" : "");
+    }
     for (size_t i = 0; i < vm->n_second_disks; i++) {
         const char *name = vm->second_disks[i]->name;
         const Tccp__Ec2Record *volume =
@@ -73,6 +77,7 @@ void ec2_labels_restore(const struct vm_labels *labels, Tccp__Ec2Record *instanc
     fields->disables_termination = own_get(labels, "no-termination") != NULL;
     fields->disables_stop = own_get(labels, "no-stop") != NULL;
     fields->needs_host_profile = own_get(labels, "host-profile") != NULL;
+    fields->needs_strict = strcmp(own_get(labels, "host-profile") ?: "", "strict") == 0;
     for (unsigned i = 0; i < labels->count; i++) {
         if (!is_own(labels->items[i].key)) {
             ec2_tag_put(instance, labels->items[i].key, labels->items[i].value);

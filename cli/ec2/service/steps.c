@@ -156,15 +156,21 @@ static enum status launch(const struct ec2_task *task)
     return ec2_cloud_candidate(cloud, task->instance) ? STATUS_OK : end_record(task, &failure);
 }
 
+static enum profile_demand demand_of(const Tccp__Ec2Instance *instance)
+{
+    if (instance->needs_strict) {
+        return PROFILE_STRICT_BY_REQUEST;
+    }
+    return instance->needs_host_profile ? PROFILE_BY_REQUEST : PROFILE_OPTIONAL;
+}
+
 static enum status prove(const struct ec2_task *task, const char *word)
 {
     const Tccp__Ec2Failure *former = task->instance->instance->failure;
     struct ec2_cloud *cloud = task->cloud;
     struct verified_proof proof;
     const enum status status = ec2_cloud_check(
-        cloud, client_proof_get(cloud->session, word, false,
-                                task->instance->instance->needs_host_profile ? PROFILE_BY_REQUEST
-                                                                             : PROFILE_OPTIONAL,
+        cloud, client_proof_get(cloud->session, word, false, demand_of(task->instance->instance),
                                 (struct digest){{0}}, &proof));
     OWN(ec2_change) struct ec2_change change = {0};
     Tccp__Ec2Instance *instance;

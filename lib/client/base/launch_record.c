@@ -3,7 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
-#include "lib/perimeter/closed_members.h"
+#include "lib/perimeter/strict_mode.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -29,6 +29,7 @@ void launch_record_free(struct launch_record *record)
     bytes_free(&record->key_salt);
     bytes_free(&record->unsigned_settings);
     bytes_free(&record->closed_members);
+    bytes_free(&record->strict);
 }
 
 bool launch_name_good(const char *name)
@@ -55,6 +56,7 @@ enum status launch_record_build(const struct launch_record *record, struct bytes
     message.request = protobuf_data(bytes_view(&record->request));
     message.key_salt = protobuf_data(bytes_view(&record->key_salt));
     message.closed_members = protobuf_data(bytes_view(&record->closed_members));
+    message.strict = protobuf_data(bytes_view(&record->strict));
     message.unsigned_settings = protobuf_data(bytes_view(&record->unsigned_settings));
     return protobuf_pack(&message.base, LAUNCH_RECORD_SIZE_MAX, ret_bytes);
 }
@@ -80,6 +82,7 @@ enum status launch_record_parse(struct view bytes, struct launch_record *ret_rec
     TRY(bytes_copy(protobuf_view(message->request), &record.request));
     TRY(bytes_copy(protobuf_view(message->key_salt), &record.key_salt));
     TRY(bytes_copy(protobuf_view(message->closed_members), &record.closed_members));
+    TRY(bytes_copy(protobuf_view(message->strict), &record.strict));
     TRY(bytes_copy(protobuf_view(message->later_bundle), &record.later_bundle));
     TRY(bytes_copy(protobuf_view(message->unsigned_settings), &record.unsigned_settings));
     record.later_at_s = message->later_at_s;
@@ -140,6 +143,10 @@ enum status launch_record_prove(const struct launch_record *record,
         closed_members_check(bytes_view(&record->closed_members), bundle, NULL) != STATUS_OK) {
         ret_verdict->report.closed_hosts = false;
         ret_verdict->report.rollback_excluded = false;
+    }
+    if (!ret_verdict->report.closed_hosts ||
+        strict_mode_require(bytes_view(&record->strict), bundle, NULL) != STATUS_OK) {
+        ret_verdict->report.strict = false;
     }
     return STATUS_OK;
 }

@@ -21,6 +21,7 @@ struct launch_record {
     struct bytes cust_sign, image_manifest, bundle, request;
     struct bytes key_salt;          /* see vm_key_derive() */
     struct bytes closed_members;    /* the signed statement, if the VM requires the host profile */
+    struct bytes strict;            /* the signed statement, if its key was made in strict mode */
     struct bytes unsigned_settings; /* see vm_spec_to_record() */
     uint64_t sealed_at_s;
     /* After a rotation, proofs are verified under this bundle, which was in force at this time. */

@@ -39,7 +39,7 @@ const char *host_choice_reason(enum host_choice choice)
     case HOSTS_CLOSED_BY_WISH:
         return "its policy says so";
     case HOSTS_CLOSED_BY_CONTEXT:
-        return "the context sets needs-host-profile";
+        return "the context sets needs-host-profile or needs-strict";
     case HOSTS_CLOSED_BY_IMAGE:
         return "its image or backup is reserved for closed hosts";
     case HOSTS_CLOSED_BY_DOUBT:

@@ -3,7 +3,7 @@
 #include "lib/attest/host_profile.h"
 #include "lib/base/protobuf.h"
 #include "lib/client/session/trust.h"
-#include "lib/perimeter/closed_members.h"
+#include "lib/perimeter/strict_mode.h"
 
 #include <stdio.h>
 
@@ -36,16 +36,6 @@ static enum exit_code set_examine(struct client_session *session, const struct m
     return EXIT_DONE;
 }
 
-static bool policy_has_nodes(const struct manifest *manifest, const struct manifest_policy *policy)
-{
-    for (size_t i = 0; i < manifest->node_count; i++) {
-        if (manifest->nodes[i].policy == policy) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Only the manifest and the sets that it names by digest can show an ordinary node. An operator
  * who withholds a set therefore cannot turn the default off. */
 static enum exit_code nodes_examine(struct client_session *session, const struct manifest *manifest,
@@ -58,7 +48,7 @@ static enum exit_code nodes_examine(struct client_session *session, const struct
     for (size_t i = 0; i < manifest->policy_count && !has_ordinary; i++) {
         const struct manifest_policy *policy = &manifest->policies[i];
 
-        if (!policy_has_nodes(manifest, policy)) {
+        if (!manifest_policy_has_nodes(manifest, policy)) {
             continue;
         }
         has_ordinary = !manifest_policy_enforces_sets(policy);
@@ -98,15 +88,14 @@ static enum exit_code perimeter_examine(struct client_session *session, const st
 }
 
 static enum exit_code statement_verify(struct client_session *session, const struct bundle *bundle,
-                                       enum host_choice choice, struct bytes *ret_statement)
+                                       enum host_choice choice, struct view statement)
 {
     char hint[512] =
         "nothing was sent; ask the operator for closed hosts, which the host profile needs";
     struct refusal refusal = {.code = REFUSAL_NONE};
     enum status status;
 
-    CLIENT_TRY(closed_members_ask(session, ret_statement));
-    status = closed_members_check(bytes_view(ret_statement), bundle, &refusal);
+    status = closed_members_check(statement, bundle, &refusal);
     if (status == STATUS_OK) {
         remember_closed(session_context(session), &bundle->root.id);
         return EXIT_DONE;
@@ -115,7 +104,7 @@ static enum exit_code statement_verify(struct client_session *session, const str
         return client_fail_status(session_context(session), what, status);
     }
     /* Scripts know this answer of an ordinary perimeter. */
-    if (ret_statement->size == 0 && choice != HOSTS_CLOSED_BY_STATEMENT) {
+    if (statement.size == 0 && choice != HOSTS_CLOSED_BY_STATEMENT) {
         refusal.code = REFUSAL_NO_PLACEMENT;
     }
     if (choice != HOSTS_CLOSED_BY_WISH) {
@@ -126,6 +115,30 @@ static enum exit_code statement_verify(struct client_session *session, const str
                        host_choice_reason(choice));
     }
     return client_refuse_with(session_context(session), what, &refusal, hint);
+}
+
+/* Empties *statement unless strict mode holds. The launch then fails if it requires that mode. */
+static enum exit_code strict_verify(const struct launch_job *launch, struct bytes *statement)
+{
+    const enum profile_demand demand = launch->request->proof_demand;
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    enum status status = strict_mode_require(bytes_view(statement), launch->bundle, &refusal);
+
+    if (status == STATUS_OK && launch->request->is_repeat && launch->record.strict.size == 0) {
+        status = refuse(&refusal, REFUSAL_NOT_STRICT,
+                        "--again would reuse a key from before strict mode, so use another --name");
+    }
+    if (status != STATUS_REFUSED) {
+        return client_check(launch->client, what, status);
+    }
+    bytes_free(statement);
+    if (!profile_demand_is_strict(demand)) {
+        return EXIT_DONE;
+    }
+    return client_refuse_with(launch->client, what, &refusal,
+                              demand == PROFILE_STRICT_BY_CONTEXT
+                                  ? "nothing was sent, because the context sets needs-strict"
+                                  : "nothing was sent, because of needs-strict");
 }
 
 static enum exit_code hosts_choose(struct launch_job *launch)
@@ -159,18 +172,22 @@ static enum exit_code hosts_choose(struct launch_job *launch)
 enum exit_code launch_hosts_verify(struct launch_job *launch)
 {
     OWN(bytes) struct bytes bundle = {0};
-    OWN(bytes) struct bytes statement = {0};
+    OWN(bytes) struct bytes statement = {0}, strict = {0};
 
     CLIENT_TRY(bundle_ask(launch->session, &bundle));
     CLIENT_TRY(session_verify_bundle(launch->session, what, bytes_view(&bundle), &launch->bundle));
     CLIENT_TRY(hosts_choose(launch));
     if (host_choice_reason(launch->hosts)) {
         launch->spec.settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
-        CLIENT_TRY(statement_verify(launch->session, launch->bundle, launch->hosts, &statement));
+        CLIENT_TRY(statements_ask(launch->session, &statement, &strict));
+        CLIENT_TRY(strict_verify(launch, &strict));
+        CLIENT_TRY(statement_verify(launch->session, launch->bundle, launch->hosts,
+                                    bytes_view(&statement)));
     }
     if (!launch->request->is_repeat) {
         launch->record.bundle = TAKE(bundle);
         launch->record.closed_members = TAKE(statement);
+        launch->record.strict = TAKE(strict);
     }
     return EXIT_DONE;
 }

@@ -76,18 +76,21 @@ void launch_job_free(struct launch_job *launch)
 
 static enum exit_code host_facts_resolve(struct launch_job *launch)
 {
-    const bool is_required = launch_policy_needs_closed_hosts(&launch->spec.settings.policy);
+    const bool is_strict = launch->request->proof_demand == PROFILE_STRICT_BY_REQUEST;
+    const bool is_required =
+        is_strict || launch_policy_needs_closed_hosts(&launch->spec.settings.policy);
     struct launch_facts *facts = &launch->host_facts;
 
     if (launch->request->allows_ordinary_hosts && is_required) {
-        return client_fail_usage(launch->client,
-                                 "allow-ordinary-hosts and needs-host-profile exclude each other");
+        return client_fail_usage(launch->client, "allow-ordinary-hosts and %s exclude each other",
+                                 is_strict ? "needs-strict" : "needs-host-profile");
     }
     facts->context_demands = launch->request->context_needs_host_profile;
     facts->image = launch->source->protection;
     if (launch->request->allows_ordinary_hosts) {
         facts->wish = WISH_ORDINARY;
-    } else if (launch_policy_needs_closed_hosts(&launch->source->spec.settings.policy)) {
+    } else if (!is_strict &&
+               launch_policy_needs_closed_hosts(&launch->source->spec.settings.policy)) {
         facts->image = PROTECTION_REQUIRED;
         facts->wish = is_required ? WISH_NONE : WISH_DROPPED;
     } else {

@@ -30,6 +30,7 @@ static enum status ticket_make(struct launch_job *launch, struct view cust_sign,
             .key = secret_view(&launch->key),
             .policy = bytes_view(&policy),
             .cust_sign = cust_sign,
+            .is_strict = launch->record.strict.size > 0,
             .expiry_s = launch->record.sealed_at_s +
                         (launch->request->validity_s ?: TICKET_VALIDITY_DEFAULT_S),
         },
@@ -91,10 +92,12 @@ static enum status record_make(struct launch_job *launch)
     OWN(bytes) struct bytes ticket = {0}, image_signature = {0};
     OWN(guest_setup) struct guest_setup *setup = NULL;
     const struct bytes bundle = TAKE(record->bundle), statement = TAKE(record->closed_members);
+    const struct bytes strict = TAKE(record->strict);
 
     launch_record_free(record);
     record->bundle = bundle;
     record->closed_members = statement;
+    record->strict = strict;
     (void)snprintf(record->name, sizeof record->name, "%s", launch->spec.settings.name);
     record->sealed_at_s = now_s();
     entropy_fill(record->nonce, sizeof record->nonce);

@@ -85,7 +85,7 @@ static enum exit_code hosts_check(struct client_session *session, const struct o
     refusal = refusal_make(REFUSAL_NOT_CLOSED,
                            "%s, and nothing shows that only closed hosts have the key of %s",
                            is_reserved ? "the image is reserved for closed hosts"
-                                       : "the context sets needs-host-profile",
+                                       : "the context sets needs-host-profile or needs-strict",
                            owned->name);
     return client_refuse_with(session_context(session), what, &refusal, hint);
 }

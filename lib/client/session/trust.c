@@ -12,15 +12,33 @@ enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_byte
                         protobuf_pack(&response->perimeter->base, BUNDLE_SIZE_MAX, ret_bytes));
 }
 
-enum exit_code closed_members_ask(struct client_session *session, struct bytes *ret_bytes)
+enum exit_code statements_ask(struct client_session *session, struct bytes *ret_closed,
+                              struct bytes *ret_strict)
 {
     static const char what[] = "read the statement on closed members";
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLIENT_TRY(
         session_ask(session, SESSION_READ, what, ADMIN_EMPTY(closed_members_get), &response));
+    CLIENT_TRY(
+        client_check(session_context(session), what,
+                     bytes_copy(protobuf_view(response->closed_members->statement), ret_closed)));
     return client_check(session_context(session), what,
-                        bytes_copy(protobuf_view(response->closed_members->statement), ret_bytes));
+                        bytes_copy(protobuf_view(response->closed_members->strict), ret_strict));
+}
+
+enum exit_code closed_members_ask(struct client_session *session, struct bytes *ret_bytes)
+{
+    OWN(bytes) struct bytes strict = {0};
+
+    return statements_ask(session, ret_bytes, &strict);
+}
+
+enum exit_code strict_level_require(struct client_session *session, const char *what)
+{
+    return session_require_level(
+        session, what, STRICT_LEVEL, "strict mode needs",
+        "`tccpctl cluster members` shows which member is behind or holds the level");
 }
 
 enum exit_code bundle_accept(const struct client_context *client, const char *what,

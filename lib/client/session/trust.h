@@ -13,6 +13,13 @@
 enum exit_code bundle_ask(struct client_session *session, struct bytes *ret_bytes);
 /* The same for the statement on closed members, which is empty if there is none. */
 enum exit_code closed_members_ask(struct client_session *session, struct bytes *ret_bytes);
+/* Also fetches the statement on strict mode. Free both even after a failure. */
+enum exit_code statements_ask(struct client_session *session, struct bytes *ret_closed,
+                              struct bytes *ret_strict);
+
+enum { STRICT_LEVEL = 9 };
+/* Fails unless the members know strict mode. Older ones would ignore the statement. */
+enum exit_code strict_level_require(struct client_session *session, const char *what);
 
 /* The expectation comes from remember_load(). */
 enum exit_code bundle_accept(const struct client_context *client, const char *what,

@@ -52,6 +52,21 @@ static void warn(const struct client_context *client, const struct launch_record
                 record->name);
 }
 
+static enum exit_code strict_refuse(const struct client_context *client, const char *name,
+                                    enum profile_demand demand)
+{
+    const struct refusal refusal =
+        refusal_make(REFUSAL_NOT_STRICT, "the proof of %s is not strict", name);
+    const struct phrase hint =
+        phrase_of("if `tccpctl status` shows STRICT yes, the VM or one of its data disks is from "
+                  "before that, and only a `tccpctl vm copy` gets new keys%s",
+                  demand == PROFILE_STRICT_BY_CONTEXT
+                      ? ". The context sets needs-strict; --allow-ordinary-hosts overrides it"
+                      : "");
+
+    return client_refuse_with(client, "accept the proof", &refusal, hint.text);
+}
+
 /* Completes a proof whose verdict has been verified. */
 static enum exit_code proof_finish(const struct client_context *client,
                                    const struct launch_record *record, enum profile_demand demand,
@@ -59,6 +74,9 @@ static enum exit_code proof_finish(const struct client_context *client,
 {
     struct refusal refusal;
 
+    if (profile_demand_is_strict(demand) && !proof->verdict.report.strict) {
+        return strict_refuse(client, record->name, demand);
+    }
     if (proof->verdict.report.closed_hosts || demand == PROFILE_OPTIONAL) {
         memcpy(proof->name, record->name, sizeof proof->name);
         proof->has_persistent_disk = launch_record_disk_lasts(record);
@@ -290,7 +308,7 @@ enum exit_code owned_vm_prove(struct client_session *session, const struct owned
     CLIENT_TRY(bundle_ask(session, &record->bundle));
     /* The statement is about the current epoch, and says nothing about a VM from before it. */
     if (owned->epoch == 0 && guest_format_has(owned->status->guest_version, FEATURE_HOST_PROFILE)) {
-        CLIENT_TRY(closed_members_ask(session, &record->closed_members));
+        CLIENT_TRY(statements_ask(session, &record->closed_members, &record->strict));
     }
     CLIENT_TRY(proof_ask(session, record, wait, &proof));
     CLIENT_TRY(prove(client, &session_anchor(session)->perimeter_id, record, owned->secret.key,

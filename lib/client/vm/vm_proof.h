@@ -13,8 +13,19 @@
 #include "lib/client/base/launch_record.h"
 #include "lib/client/vm/vm_owner.h"
 
-/* Whether a proof must show the host profile. The reason selects the hint. */
-enum profile_demand { PROFILE_OPTIONAL, PROFILE_BY_REQUEST, PROFILE_BY_CONTEXT };
+/* Whether a proof must show the host profile, or strict mode too. The reason selects the hint. */
+enum profile_demand {
+    PROFILE_OPTIONAL,
+    PROFILE_BY_REQUEST,
+    PROFILE_BY_CONTEXT,
+    PROFILE_STRICT_BY_REQUEST,
+    PROFILE_STRICT_BY_CONTEXT,
+};
+
+static inline bool profile_demand_is_strict(enum profile_demand demand)
+{
+    return demand == PROFILE_STRICT_BY_REQUEST || demand == PROFILE_STRICT_BY_CONTEXT;
+}
 
 struct verified_proof {
     char name[REQUEST_NAME_LENGTH_MAX + 1];

@@ -565,6 +565,22 @@ static void look_at_networks(const struct finder *finder)
     }
 }
 
+static void check_strict_mode(const struct finder *finder)
+{
+    if (finder->status->strict_statement_missing) {
+        tell(finder, PROBLEM_STRICT_MISSING, "",
+             "apply the .strict file of the current manifest with `tccpctl perimeter apply "
+             "--strict FILE`",
+             "no proof is strict, because the statement on strict mode is about an earlier "
+             "manifest");
+    } else if (strcmp(finder->status->strict, "lapsed") == 0) {
+        tell(finder, PROBLEM_STRICT_LAPSED, "",
+             "have a manifest with the next epoch signed, and replace the seed with `tccpctl "
+             "cluster rotate MANIFEST --to HOST`",
+             "no proof is strict, because the key holders have let strict mode lapse");
+    }
+}
+
 static void look_at_backups(const struct finder *finder)
 {
     const Tccp__StatusReply *status = finder->status;
@@ -647,6 +663,7 @@ void problems_find(const Tccp__StatusReply *status, const Tccp__MembersReply *me
         look_at_members(&finder, members);
     }
     look_at_documents(&finder);
+    check_strict_mode(&finder);
     look_at_backups(&finder);
     check_recovery(&finder);
     look_at_nodes(&finder);

@@ -69,6 +69,8 @@ const char *severity_name(enum severity severity);
     X(RECOVERY_UNREVIEWED, "recovery-unreviewed", TICKET)                                          \
     X(REFERENCE_ENDS, "reference-ends", TICKET)                                                    \
     X(REFERENCES_UNKNOWN, "references-unknown", TICKET)                                            \
+    X(STRICT_LAPSED, "strict-lapsed", TICKET)                                                      \
+    X(STRICT_MISSING, "strict-missing", TICKET)                                                    \
     X(SEED_FORMER_HOLDERS, "seed-former-holders", TICKET)                                          \
     X(SEED_LOCKED, "seed-locked", TICKET)                                                          \
     X(SEED_REPLACED, "seed-replaced", PAGE)                                                        \

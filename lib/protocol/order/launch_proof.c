@@ -62,6 +62,7 @@ enum status launch_report_make(const struct launch_report *report, const struct 
     message.development = report->development;
     message.rollback_suspected_s = report->rollback_suspected_s;
     message.rollback_excluded = report->rollback_excluded;
+    message.strict = report->strict;
     message.leaf_index = report->leaf_index;
     message.tree_size = report->tree_size;
     message.root = protobuf_data(digest_view(&report->root));
@@ -104,6 +105,7 @@ static enum status report_parse(struct view document, struct launch_report *repo
     report->development = message->development;
     report->rollback_suspected_s = message->rollback_suspected_s;
     report->rollback_excluded = message->rollback_excluded;
+    report->strict = message->strict;
     report->leaf_index = message->leaf_index;
     report->tree_size = message->tree_size;
     return STATUS_OK;

@@ -45,6 +45,7 @@ struct launch_report {
     /* The rest needs version 1. If it is left out, nothing is known about it. */
     uint64_t rollback_suspected_s; /* when the VM last may have been set back, or 0 */
     bool rollback_excluded;        /* The members would know of a rollback, and know of none. */
+    bool strict; /* Strict mode has held since the keys of the VM and its disks were made. */
 };
 WARN_UNUSED enum status launch_report_make(const struct launch_report *report,
                                            const struct scope *scope, const struct signer *tc_sign,

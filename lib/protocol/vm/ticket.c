@@ -19,6 +19,7 @@ enum status ticket_seal(const struct ticket_content *content, const struct scope
     message.policy = protobuf_data(content->policy);
     message.cust_sign = protobuf_data(content->cust_sign);
     message.expiry_s = content->expiry_s;
+    message.strict = content->is_strict;
     TRY(protobuf_pack(&message.base, VM_SECRET_BODY_SIZE_MAX, &body));
     TRY(vm_secret_make(content->nonce, content->key, bytes_view(&body), &secret));
     TRY(sealing_info(SEALING_TICKET, scope, &info));
@@ -46,6 +47,7 @@ static const char *read_body(const Tccp__TicketBody *message, struct ticket *tic
     memcpy(ticket->cust_sign, cust_sign.data, cust_sign.size);
     ticket->cust_sign_size = cust_sign.size;
     ticket->expiry_s = message->expiry_s;
+    ticket->is_strict = message->strict;
     return NULL;
 }
 

@@ -3,7 +3,7 @@
  * (docs/internals/protocol.md, section 4, steps 2 and 3; section 10).
  *
  *     HPKE-Seal(tc_kem, info = sealing_info(SEALING_TICKET), aad = H(ImageManifest),
- *               SecretBody {n_U, K_VM, TicketBody {policy, cust_sign, expiry}})
+ *               SecretBody {n_U, K_VM, TicketBody {policy, cust_sign, expiry, strict}})
  */
 #ifndef TCCP_PROTOCOL_TICKET_H
 #define TCCP_PROTOCOL_TICKET_H
@@ -24,6 +24,7 @@ struct ticket_content {
     struct view policy; /* LaunchPolicy, bytes */
     struct view cust_sign;
     uint64_t expiry_s;
+    bool is_strict; /* The client has verified strict mode before it made the key. */
 };
 
 /* tc_kem: the endorsed point. image: H(ImageManifest). entropy: fresh. */
@@ -39,6 +40,7 @@ struct ticket {
     uint8_t cust_sign[SPKI_SIZE_MAX];
     size_t cust_sign_size;
     uint64_t expiry_s;
+    bool is_strict;
 };
 void ticket_free(struct ticket *ticket);
 DEFINE_OWN_VALUE(ticket, ticket_free)

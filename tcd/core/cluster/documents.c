@@ -343,3 +343,18 @@ enum status closed_members_perimeter(struct view signed_document, struct digest 
     good = message && field_digest(message->perimeter_id, ret_id);
     return good ? STATUS_OK : STATUS_MALFORMED;
 }
+
+enum status strict_facts_parse(struct view signed_document, struct strict_facts *ret_facts)
+{
+    OWN(bytes) struct bytes document = {0};
+    OWN(message) Tccp__StrictMode *message = NULL;
+
+    TRY(document_of(signed_document, &document));
+    message = tccp__strict_mode__unpack(NULL, document.size, document.data);
+    if (!message || !field_digest(message->perimeter_id, &ret_facts->perimeter_id)) {
+        return STATUS_MALFORMED;
+    }
+    ret_facts->epoch = message->epoch;
+    ret_facts->has_lapsed = message->lapsed;
+    return STATUS_OK;
+}

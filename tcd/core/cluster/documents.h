@@ -65,6 +65,12 @@ struct succession_facts {
     uint64_t number;
 };
 
+struct strict_facts {
+    struct digest perimeter_id;
+    uint64_t epoch;
+    bool has_lapsed;
+};
+
 /* Of the bytes of a SignedDocument. STATUS_MALFORMED, also when names or TPMs are not unique;
  * STATUS_NO_MEMORY. */
 WARN_UNUSED enum status manifest_facts_parse(struct view signed_document,
@@ -77,5 +83,7 @@ WARN_UNUSED enum status succession_facts_parse(struct view signed_document,
                                                struct succession_facts *ret_facts);
 WARN_UNUSED enum status closed_members_perimeter(struct view signed_document,
                                                  struct digest *ret_id);
+WARN_UNUSED enum status strict_facts_parse(struct view signed_document,
+                                           struct strict_facts *ret_facts);
 
 #endif

@@ -103,6 +103,27 @@ static enum refusal_code check_endorsement(struct registry *registry,
     return REFUSAL_NONE;
 }
 
+/* A restored state has to catch up without the statement. It proves nothing until it gets one. */
+static enum refusal_code check_stays_strict(struct registry *registry,
+                                            const struct perimeter_change *change)
+{
+    if (change->strict.size == 0) {
+        if (registry_is_strict(registry) && change->manifest_facts && !change->catches_up) {
+            return state_refuse(registry, REFUSAL_NOT_STRICT,
+                                "in strict mode, a manifest needs the .strict file that the key "
+                                "holders sign with it");
+        }
+        return REFUSAL_NONE;
+    }
+    if (!change->strict_has_lapsed &&
+        change->strict_epoch <= registry->perimeter.strict_lapsed_epoch) {
+        return state_refuse(
+            registry, REFUSAL_NOT_STRICT,
+            "strict mode has lapsed in this epoch, and only a rotation restores it");
+    }
+    return REFUSAL_NONE;
+}
+
 static enum refusal_code check_change(struct registry *registry,
                                       const struct perimeter_change *change)
 {
@@ -131,7 +152,7 @@ static enum refusal_code check_change(struct registry *registry,
                             "the manifest is of epoch %llu, the endorsement of %llu",
                             (unsigned long long)manifest_epoch, (unsigned long long)epoch);
     }
-    return REFUSAL_NONE;
+    return check_stays_strict(registry, change);
 }
 
 struct refusal registry_check_documents(const struct registry *registry,
@@ -174,6 +195,24 @@ void perimeter_put_endorsement(struct perimeter *perimeter, struct view document
     perimeter->tc_keys = facts->tc_keys;
 }
 
+bool registry_is_strict(const struct registry *registry)
+{
+    return registry->perimeter.strict.size > 0;
+}
+
+static void strict_put(struct registry *registry, const struct perimeter_change *change)
+{
+    struct perimeter *perimeter = &registry->perimeter;
+    const struct digest statement = sha256(change->strict);
+
+    bytes_free(&perimeter->strict);
+    perimeter->strict = state_copy(change->strict);
+    if (change->strict_has_lapsed) {
+        perimeter->strict_lapsed_epoch = change->strict_epoch;
+    }
+    audit_digest(registry, change->strict_has_lapsed ? "strict-lapsed" : "strict", &statement);
+}
+
 enum refusal_code perimeter_apply(struct registry *registry, const struct command *command)
 {
     const struct perimeter_change *change = &command->manifest_applied;
@@ -211,6 +250,9 @@ enum refusal_code perimeter_apply(struct registry *registry, const struct comman
         perimeter->closed_members = state_copy(change->closed_members);
         audit_digest(registry, "closed-members", &statement);
     }
+    if (change->strict.size > 0) {
+        strict_put(registry, change);
+    }
     digest_touch_perimeter(registry);
     if (change->manifest_facts) {
         members_of_manifest(registry, change->manifest_facts);
@@ -242,6 +284,7 @@ void perimeter_clear(struct perimeter *perimeter)
     bytes_free(&perimeter->manifest);
     bytes_free(&perimeter->endorsement);
     bytes_free(&perimeter->closed_members);
+    bytes_free(&perimeter->strict);
     bytes_free(&perimeter->recovery_order);
     bytes_free(&perimeter->former_seeds);
     successor_clear(&perimeter->successor);

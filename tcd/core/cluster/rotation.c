@@ -79,6 +79,7 @@ bool rotation_knows_place(const struct registry *registry, const struct vm *vm,
 void rotation_end_epoch(struct registry *registry, struct view former_seeds)
 {
     struct perimeter *perimeter = &registry->perimeter;
+    struct disk *disk;
     struct vm *vm;
     size_t cursor = 0;
 
@@ -87,7 +88,16 @@ void rotation_end_epoch(struct registry *registry, struct view former_seeds)
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (vm->epoch == 0) {
             vm->epoch = perimeter->epoch;
+            vm->disk.is_strict = false;
             digest_touch_vm(registry, vm);
+        }
+    }
+    /* Whoever has the old seed may have these keys, and that may be the reason for the rotation. */
+    cursor = 0;
+    while ((disk = table_next(&registry->second_disks, &cursor))) {
+        if (disk->is_strict) {
+            disk->is_strict = false;
+            digest_touch_second_disk(registry, disk);
         }
     }
 }
@@ -96,6 +106,7 @@ void successor_clear(struct successor *successor)
 {
     bytes_free(&successor->former_seeds);
     bytes_free(&successor->closed_members);
+    bytes_free(&successor->strict);
     *successor = (struct successor){0};
 }
 
@@ -133,6 +144,7 @@ enum refusal_code rotation_hand_over(struct registry *registry, const struct com
         .epoch = command->handed_over.epoch,
         .former_seeds = state_copy(command->handed_over.former_seeds),
         .closed_members = state_copy(command->handed_over.closed_members),
+        .strict = state_copy(command->handed_over.strict),
     };
     digest_touch_perimeter(registry);
     audit_begin(registry);

@@ -428,6 +428,9 @@ struct perimeter_change {
     struct view endorsement;
     struct endorsement_facts *endorsement_facts;
     struct view closed_members;
+    struct view strict;
+    uint64_t strict_epoch; /* These two are what that statement says. */
+    bool strict_has_lapsed;
     struct view former_seeds; /* It counts only with the endorsement of a new epoch. */
     bool catches_up; /* The state comes from a backup, and may have missed earlier changes. */
 };
@@ -565,7 +568,7 @@ struct command {
         } rollback_suspected;
         struct {
             uint64_t epoch;
-            struct view former_seeds, closed_members;
+            struct view former_seeds, closed_members, strict;
         } handed_over;
         struct network_settings network_added;
         struct {
@@ -610,7 +613,7 @@ struct command {
             struct guest_launch guest;
             unsigned disk_count;
             struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
-            bool stays_stopped;
+            bool stays_stopped, is_strict;
         } launch_authorized;
         struct new_policy policy_changed;
         struct {

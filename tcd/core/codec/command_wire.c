@@ -65,6 +65,14 @@ static enum status documents_read(struct perimeter_change *change)
         TRY(closed_members_perimeter(change->closed_members, &id));
         TRY(same_perimeter(change, &id, &has_id));
     }
+    if (change->strict.size > 0) {
+        struct strict_facts facts;
+
+        TRY(strict_facts_parse(change->strict, &facts));
+        TRY(same_perimeter(change, &facts.perimeter_id, &has_id));
+        change->strict_epoch = facts.epoch;
+        change->strict_has_lapsed = facts.has_lapsed;
+    }
     return STATUS_OK;
 }
 
@@ -114,7 +122,8 @@ static enum status body_finish(struct command *command)
         return documents_read(change);
     case COMMAND_ENDORSEMENT_APPLIED:
         TRY(malformed_unless(change->succession_count == 0 && change->manifest.size == 0 &&
-                             (change->endorsement.size > 0 || change->closed_members.size > 0)));
+                             (change->endorsement.size > 0 || change->closed_members.size > 0 ||
+                              change->strict.size > 0)));
         return documents_read(change);
     case COMMAND_SUCCESSION_APPLIED:
         TRY(malformed_unless(change->succession_count > 0));

@@ -62,6 +62,7 @@ enum {
     LEVEL_FINAL_STOPS = 8,    /* a VM that was asked to stop does not revert to another copy */
     LEVEL_BEGUN_RESTORES = 8, /* the snapshot of an interrupted restore cannot be deleted */
     LEVEL_ROLLBACK_MARKS = 9, /* VMs and disks record which rollbacks came before them */
+    LEVEL_STRICT = 9,         /* the statement on strict mode */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
     LEVEL_LATEST = 9,         /* that this version knows */
 };

@@ -453,6 +453,7 @@ static LAYOUT(backup_base, struct backup_base,
     VIEW(manifest, manifest_applied.manifest, 0, COMMAND_SIZE_MAX),                                \
     VIEW(endorsement, manifest_applied.endorsement, 0, COMMAND_SIZE_MAX),                          \
     VIEW(former_seeds, manifest_applied.former_seeds, 0, COMMAND_SIZE_MAX),                        \
+    VIEW(strict, manifest_applied.strict, 0, COMMAND_SIZE_MAX),                                    \
     VIEW(closed_members, manifest_applied.closed_members, 0, COMMAND_SIZE_MAX)
 
 BODY(PERIMETER_ADOPTED, perimeter_adopted,
@@ -501,6 +502,7 @@ BODY(LEVEL_RAISED, level_raised,
 BODY(HANDED_OVER, handed_over,
     VALUE(epoch, handed_over.epoch),
     VIEW(former_seeds, handed_over.former_seeds, 1, COMMAND_SIZE_MAX),
+    VIEW(strict, handed_over.strict, 0, COMMAND_SIZE_MAX),
     VIEW(closed_members, handed_over.closed_members, 0, COMMAND_SIZE_MAX));
 BODY(BACKUP_FETCHED, backup_fetched,
     DIGEST(id, backup_fetched.id),
@@ -566,6 +568,7 @@ BODY(LAUNCH_AUTHORIZED, launch_authorized,
     VALUE(vcpu_count, launch_authorized.vcpu_count),
     VALUE(memory_size, launch_authorized.memory_size),
     VALUE(stays_stopped, launch_authorized.stays_stopped),
+    VALUE(strict, launch_authorized.is_strict),
     OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty),
     PART_LIST(second_disks, launch_authorized.disks, launch_authorized.disk_count, new_disk, 0,
               SECOND_DISK_COUNT_MAX));
@@ -926,6 +929,9 @@ LAYOUT(perimeter_record, struct perimeter,
     BYTES(successor_former_seeds, successor.former_seeds, 0, SNAPSHOT_RECORD_SIZE_MAX),
     BYTES(successor_closed_members, successor.closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX),
     BYTES(closed_members, closed_members, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    BYTES(strict, strict, 0, SNAPSHOT_RECORD_SIZE_MAX),
+    VALUE(strict_lapsed_epoch, strict_lapsed_epoch),
+    BYTES(successor_strict, successor.strict, 0, SNAPSHOT_RECORD_SIZE_MAX),
     BYTES(recovery_order, recovery_order, 0, SNAPSHOT_RECORD_SIZE_MAX));
 
 LAYOUT(member_record, struct member,
@@ -1204,6 +1210,7 @@ LAYOUT(vm_record, struct vm,
     OPTIONAL_DIGEST(proof, proof),
     VALUE(changed_at_s, changed_at_s),
     VALUE(lost_with_node, lost_with_node),
+    VALUE(strict, disk.is_strict),
     TEXT(detail, detail),
     VALUE(migration, migration),
     BY_HAND(reported),
@@ -1247,6 +1254,7 @@ LAYOUT(second_disk_record, struct disk,
     VALUE(made_mark, marks.made),
     VALUE(accepted_mark, marks.accepted),
     VALUE(may_have_discards, may_have_discards),
+    VALUE(strict, is_strict),
     VALUE_IN(hosts, hosts, 0, DISK_HOSTS_CLOSED));
 
 LAYOUT(network_record, struct network,

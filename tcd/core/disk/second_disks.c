@@ -91,6 +91,16 @@ static enum disk_hosts hosts_of(const struct vm *vm)
     return launch_policy_needs_closed_hosts(&vm->policy) ? DISK_HOSTS_CLOSED : DISK_HOSTS_ANY;
 }
 
+bool vm_keys_are_strict(const struct vm *vm)
+{
+    for (unsigned i = 0; i < vm->disk_count; i++) {
+        if (!vm->disks[i]->is_strict) {
+            return false;
+        }
+    }
+    return vm->disk.is_strict;
+}
+
 static void attach_in_slot(struct registry *registry, struct disk *disk, struct vm *vm,
                            uint32_t slot, struct view key_box)
 {
@@ -102,6 +112,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
     disk->may_have_discards |= guest_format_has(vm->guest_version, FEATURE_DISCARD);
     disk->hosts = hosts_of(vm);
     rollback_mark_attached(vm, disk);
+    disk->is_strict = disk->is_strict && vm->disk.is_strict;
     disk->key_box = state_copy(key_box);
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");
@@ -152,6 +163,7 @@ static struct disk *make(struct registry *registry, struct vm *vm, const struct 
         .name = wanted->name,
         .second_key = vm->disk.second_key,
         .size = wanted->size,
+        .is_strict = vm->disk.is_strict,
         .node = vm->disk.node,
         .deed = state_copy(wanted->deed),
         .origin = state_copy(wanted->origin),

@@ -136,6 +136,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->release_count = 1;
     guest_launch(registry, vm, &command->launch_authorized.guest);
     disk_launch(vm, node);
+    vm->disk.is_strict = command->launch_authorized.is_strict;
     rollback_mark_new(registry, &vm->disk);
     ownership_note_action(registry, vm, ACTION_START);
     vm_insert(registry, vm);

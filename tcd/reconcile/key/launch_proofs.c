@@ -221,13 +221,17 @@ static bool runs_on_closed_hosts(const struct launch_proofs *proofs, const struc
 
 /* Older clients refuse these fields. They stay unset where there is nothing to say, so that those
  * clients can still verify an ordinary VM's proof that a newer one has saved. */
-static void report_add_version_1(const struct registry *registry, const struct vm *vm,
+static void report_add_version_1(const struct reconcile_context *context, const struct vm *vm,
                                  struct launch_report *report)
 {
+    const struct registry *registry = context_registry(context);
+
     report->rollback_suspected_s = rollback_suspected_s(registry, &vm->disk);
     /* This format shows that the members have recorded their suspicions since the launch. */
     report->rollback_excluded = report->closed_hosts && report->rollback_suspected_s == 0 &&
                                 vm->guest_version >= GUEST_VERSION_INTEGRITY;
+    report->strict = report->closed_hosts && vm_keys_are_strict(vm) &&
+                     consensus_strict_mode(context->consensus) == STRICT_ON;
 }
 
 enum status launch_proofs_get(const struct launch_proofs *proofs, const struct vm *vm,
@@ -246,7 +250,7 @@ enum status launch_proofs_get(const struct launch_proofs *proofs, const struct v
     content.closed_hosts =
         key_release_needs_closed_hosts(proofs->keys, vm) && runs_on_closed_hosts(proofs, vm);
     if (report_version >= 1) {
-        report_add_version_1(context_registry(proofs->context), vm, &content);
+        report_add_version_1(proofs->context, vm, &content);
     }
     TRY(launch_report_make(&content, authority_scope(proofs->context->keyring->authority), &signer,
                            &report));

@@ -282,6 +282,18 @@ struct bytes fixture_endorsement_document(uint64_t epoch, uint64_t not_after_s, 
     return signed_document(pack(&message.base));
 }
 
+struct bytes fixture_strict_document(uint64_t epoch, bool has_lapsed)
+{
+    Tccp__StrictMode message = TCCP__STRICT_MODE__INIT;
+    struct digest id = perimeter_id(0);
+
+    message.format = 1;
+    message.perimeter_id = protobuf_data(digest_view(&id));
+    message.epoch = epoch;
+    message.lapsed = has_lapsed;
+    return signed_document(pack(&message.base));
+}
+
 struct bytes fixture_succession_document(uint64_t number)
 {
     Tccp__RootSuccession message = TCCP__ROOT_SUCCESSION__INIT;
@@ -334,6 +346,16 @@ void fixture_apply_manifest(struct fixture *fixture)
     struct command command = fixture_command(fixture, COMMAND_MANIFEST_APPLIED);
 
     command.manifest_applied.manifest = bytes_view(&document);
+    must(fixture, &command);
+    bytes_free(&document);
+}
+
+void fixture_make_strict(struct fixture *fixture)
+{
+    struct bytes document = fixture_strict_document(fixture->manifest.epoch, false);
+    struct command command = fixture_command(fixture, COMMAND_ENDORSEMENT_APPLIED);
+
+    command.manifest_applied.strict = bytes_view(&document);
     must(fixture, &command);
     bytes_free(&document);
 }

@@ -46,6 +46,7 @@ struct digest fixture_set_digest(unsigned set);
 /* Signed documents. keys: which tc keys; epoch, end of validity. */
 struct bytes fixture_manifest_document(const struct fixture_manifest *manifest);
 struct bytes fixture_endorsement_document(uint64_t epoch, uint64_t not_after_s, unsigned keys);
+struct bytes fixture_strict_document(uint64_t epoch, bool has_lapsed);
 struct bytes fixture_succession_document(uint64_t number);
 
 /* Encodes, decodes and applies. */
@@ -99,6 +100,7 @@ struct command fixture_chunk(const struct fixture *fixture, const struct digest 
 /* Steps that must succeed. */
 void fixture_upload(struct fixture *fixture, unsigned set);
 void fixture_apply_manifest(struct fixture *fixture);
+void fixture_make_strict(struct fixture *fixture); /* needs LEVEL_STRICT */
 void fixture_register(struct fixture *fixture, unsigned node);
 enum refusal_code fixture_renew(struct fixture *fixture, unsigned node); /* the item's verdict */
 void fixture_expire(struct fixture *fixture, unsigned node);

@@ -25,6 +25,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_policy_changes \
 	tests/unit/tcd/core/test_rescue_run \
 	tests/unit/tcd/core/test_spread \
+	tests/unit/tcd/core/test_strict_mode \
 	tests/unit/tcd/core/test_health \
 	tests/unit/tcd/core/test_level \
 	tests/unit/tcd/core/test_networks \
@@ -63,6 +64,7 @@ tests_unit_tcd_core_test_live_detach_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rescue_run_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_spread_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_strict_mode_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_lost_history_LDADD = $(LINK_SESSION_TEST)
 tests_unit_tcd_core_test_health_LDADD = $(LINK_CORE_TEST)
