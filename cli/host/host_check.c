@@ -3,6 +3,7 @@
 #include "cli/common/output.h"
 #include "cli/host/firmware_check.h"
 #include "cli/host/host_commands.h"
+#include "cli/inventory/inventory_text.h"
 #include "cli/policy/evidence_folder.h"
 
 #include "lib/base/descriptor.h"
@@ -109,7 +110,7 @@ static bool platform_check(struct checkup *checkup)
 }
 
 static enum exit_code machine_check(const struct cli *cli, struct checkup *checkup,
-                                    struct boot_path *path)
+                                    struct boot_path *path, struct writer *digests)
 {
     if (geteuid() != 0) {
         return report(cli, EXIT_DENIED, "sudo tccpctl host check",
@@ -121,6 +122,7 @@ static enum exit_code machine_check(const struct cli *cli, struct checkup *check
 
         CLI_TRY(file_load(&cli->client, EVENT_LOG_PATH, EVENT_LOG_SIZE_MAX, &log));
         firmware_check(checkup, bytes_view(&log), &pcrs, path);
+        inventory_boot_write(bytes_view(&log), digests);
     }
     hardware_check(checkup);
     return EXIT_DONE;
@@ -129,7 +131,7 @@ static enum exit_code machine_check(const struct cli *cli, struct checkup *check
 /* --- the command --- */
 
 static enum exit_code log_check(const struct cli *cli, struct checkup *checkup,
-                                struct boot_path *path)
+                                struct boot_path *path, struct writer *digests)
 {
     OWN(evidence_folder) struct evidence_folder evidence = {0};
     struct pcr_bank pcrs;
@@ -139,6 +141,7 @@ static enum exit_code log_check(const struct cli *cli, struct checkup *checkup,
         pcrs.mask = 0;
     }
     firmware_check(checkup, bytes_view(&evidence.event_log), &pcrs, path);
+    inventory_boot_write(bytes_view(&evidence.event_log), digests);
     return EXIT_DONE;
 }
 
@@ -159,11 +162,14 @@ static struct value *applications_describe(const struct boot_path *path)
 }
 
 static enum exit_code verdict_print(const struct cli *cli, const struct faults *faults,
-                                    const struct boot_path *path)
+                                    const struct boot_path *path, const struct writer *digests)
 {
     const bool has_only_log = cli->argument_count > 0;
 
     (void)printf("%s", faults->size > 0 ? "\n" : "");
+    if (digests->size > 0) {
+        (void)printf("%.*s\n", (int)digests->size, (const char *)digests->data);
+    }
     for (size_t i = 0; i < path->count; i++) {
         if (path->steps[i].kind == BOOT_STEP_APPLICATION) {
             (void)printf("Key holders have to approve the firmware's application \"%s\":\n"
@@ -183,16 +189,17 @@ enum exit_code host_check_run(struct cli *cli)
     static const struct column columns[] = {{"SUITABLE", "suitable", 0}, {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object(), *list = value_list();
     OWN(faults) struct faults faults = {0};
+    OWN(writer) struct writer digests = writer_new(2 * (size_t)EVENT_LOG_SIZE_MAX);
     struct boot_path path = {0};
 
     CLI_TRY(faults_begin(cli, &faults));
-    CLI_TRY(cli->argument_count > 0 ? log_check(cli, &faults.checkup, &path)
-                                    : machine_check(cli, &faults.checkup, &path));
+    CLI_TRY(cli->argument_count > 0 ? log_check(cli, &faults.checkup, &path, &digests)
+                                    : machine_check(cli, &faults.checkup, &path, &digests));
     CLI_TRY(faults_end(cli, &faults, list));
     value_set_bool(object, "suitable", !faults.checkup.has_error);
     value_set(object, "faults", TAKE(list));
     value_set(object, "firmware_applications", applications_describe(&path));
-    CLI_TRY(faults_are_printed(cli) ? verdict_print(cli, &faults, &path)
+    CLI_TRY(faults_are_printed(cli) ? verdict_print(cli, &faults, &path, &digests)
                                     : output_object(cli, object, columns));
     return faults.checkup.has_error ? EXIT_FAILED : EXIT_DONE;
 }

@@ -255,7 +255,8 @@ bool allowance_names_member_image(const struct inventory *inventory,
         if (entry->kind == INVENTORY_KIND(IMAGE)) {
             const struct closed_image image = inventory_image(entry);
 
-            if (members_name_image(&manifest->member_policy->pcrs, &image)) {
+            if (members_name_image(&manifest->member_policy->pcrs, &image) &&
+                image.identity.epoch_min == manifest->epoch) {
                 return true;
             }
         }

@@ -60,7 +60,7 @@ WARN_UNUSED enum status allowance_check_image(const struct allowance_request *re
                                               struct refusal *ret_refusal);
 
 bool allowance_has_image(const struct allowance *allowance, const struct digest *digest);
-/* Whether the members' policy names one of the inventory's images. */
+/* Whether the members' policy names one of the inventory's images for its epoch. */
 bool allowance_names_member_image(const struct inventory *inventory,
                                   const struct manifest *manifest);
 

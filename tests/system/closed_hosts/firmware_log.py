@@ -98,6 +98,11 @@ def late_driver(log: Log) -> Log:
     return before(log, 7, AUTHORITY, measured(7, AUTHORITY, b"a NIC's signer"), measured(2, DRIVER, b"a NIC's ROM"))
 
 
+def driver(log: Log) -> Log:
+    """A `Driver####` option loads a file from the drive, which the operator has signed."""
+    return before(log, 2, None, from_file("\\EFI\\operator\\extra.efi")._replace(pcr=2, type=DRIVER))
+
+
 def option(log: Log, number: str) -> Log:
     """Version 1.06 of the TCG's profile names the option."""
     at = max(i for i, event in enumerate(log) if event.type == APPLICATION)
@@ -121,7 +126,7 @@ def debug(log: Log) -> Log:
 QUIRKS: dict[str, Callable[[Log], Log]] = {
     quirk.__name__: quirk
     for quirk in (silent, misplaced, other_firmware, codeless, vendor, setup, shell, network_program, network_first,
-                  late_driver, no_variables, secure_boot_off, debug)
+                  late_driver, driver, no_variables, secure_boot_off, debug)
 }
 
 

@@ -108,13 +108,14 @@ closed_manifest()
 # inventory KEY [ARGUMENT...], with a key from $keys.
 inventory()
 {
-    tool=$TOP_BUILDDIR/cli/tccpctl perimeter_tool ete inventory --key "${keys:-ete}/key-$1.pem" --yes "${@:2}"
+    perimeter_tool ete inventory --key "${keys:-ete}/key-$1.pem" --yes "${@:2}"
 }
 
 # inventory_begin KEY: unless the key has an inventory, its holder has seen all hosts and the captured boot.
+# An earlier release, which $tool names, has no inventory.
 inventory_begin()
 {
-    [ -e "${keys:-ete}/key-$1.pem.inventory" ] ||
+    [ -n "${tool:-}" ] || [ -e "${keys:-ete}/key-$1.pem.inventory" ] ||
         perimeter_step inventory "$1" "$perimeter"/ca/*.der "$perimeter"/*/identity "$baseline"
 }
 

@@ -36,13 +36,24 @@ epoch_prepare()
     done
 }
 
-# members_allow VERSION IMAGE...: keys 1 and 2 sign a manifest that allows these images.
+# inventory_restore KEY: lets the key allow again whatever it has withdrawn.
+inventory_restore()
+{
+    local options
+
+    mapfile -t options < <(inventory "$1" -o json | jq -r '.[] | select(.state == "withdrawn") | "--restore=" + .id')
+    [ ${#options[@]} = 0 ] || perimeter_step inventory "$1" "${options[@]}"
+}
+
+# members_allow VERSION IMAGE...: keys 1 and 2 sign a manifest that allows these images, even withdrawn ones.
 members_allow()
 {
     local images=("${@:2}")
 
     predict --values --name members "${images[@]/#/--image=}" --out members.policy
     closed_manifest "$1" members.policy
+    inventory_restore 1
+    inventory_restore 2
     sign 1 "${images[@]/#/--image=}"
     sign 2 "${images[@]/#/--image=}"
 }

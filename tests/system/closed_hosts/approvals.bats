@@ -1,0 +1,183 @@
+#!/usr/bin/env bats
+# What a key holder sees and refuses, against an operator who drafts freely. No coordinator runs, because the review is
+# offline. Each test can run alone.
+# shellcheck disable=SC2034,SC2154  # variables are shared with the support files
+
+bats_require_minimum_version 1.5.0
+# shellcheck source=tests/system/keys/custody.bash
+. "$TOP_SRCDIR/tests/system/keys/custody.bash"
+scripts=$TOP_SRCDIR/tests/system/closed_hosts
+
+# boot ROLE VERSION MODEL [QUIRK...]: saves the evidence of that boot, and predicts its policy.
+boot() {
+    local name=$1-$2-$3 image=images/$2/$1.efi
+
+    image_boot n1 "$image" "${@:4}"
+    perimeter_step "$programs/nodeagent/nodeagent" --config="$perimeter/n1/nodeagent.conf" --save-evidence="$name"
+    if [ "$1" = member ]; then
+        perimeter_step perimeter_tool policy predict --values --name members --image "$image" --like "$name" --out "member-$2.policy"
+    else
+        perimeter_step perimeter_tool policy predict --name compute --image "$image" --like "$name" --out "$name.policy"
+        perimeter_step perimeter_tool policy compile "$name.policy"
+    fi
+}
+
+setup_file() {
+    local version role
+
+    [ "$(id -u)" = 0 ] || skip "saving evidence needs root"
+    perimeter_begin
+    perimeter_make 1 2
+    cd "$perimeter" || return
+    rm ete/*.ledger
+    perimeter_step perimeter_tool perimeter bundle bundle.other --root ete/perimeter.root --manifest manifest.signed
+    # The tests hash these images a thousand times, so they get the smallest kernel that a prediction accepts.
+    printf 'LOADED_IMAGE::LoadOptions Linux initrd' >strings
+    objcopy --add-section .strings=strings --change-section-vma .strings=0x20000 \
+        /usr/lib/systemd/boot/efi/linuxx64.efi.stub small-kernel
+    # This is the PE header's MajorImageVersion.
+    printf '%x: 01\n' $(($(od -An -tu4 -j60 -N4 small-kernel) + 68)) | xxd -r - small-kernel
+    export image_kernel=$perimeter/small-kernel
+    for version in 1 2 3; do
+        mkdir -p images/$version
+        for role in member node; do
+            image_make images/$version/$role.efi $role $version
+            boot $role $version plain
+        done
+    done
+    boot node 1 other other_firmware
+    boot node 2 other other_firmware
+    boot node 2 driver driver
+    closed_manifest 1 member-1.policy node-1-plain.policy
+    perimeter_step perimeter_tool ete sign manifest --key ete/key-3.pem --yes --out template.signed
+    mkdir holder
+    cp -p ete/key-1.pem ete/perimeter.root holder
+    ln -s "$perimeter/images" holder/images
+    keys=holder perimeter_step inventory 1 ca/*.der ./*/identity node-1-plain node-1-other
+}
+
+teardown_file() {
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+}
+
+setup() {
+    cd "$perimeter" || return
+    keys=$(mktemp -d keys-XXXX)
+    cp -a holder/. "$keys"
+}
+
+# draft VERSION "MEMBER-VERSIONS" NODE-POLICY...: also sets `shown` to the options for signing it.
+draft() {
+    local version images=()
+
+    shown=("${@:3}")
+    shown=("${shown[@]/#/--with=}")
+    for version in $2; do
+        images+=("--image=images/$version/member.efi")
+        shown+=("--image=images/$version/node.efi")
+    done
+    shown+=("${images[@]}")
+    perimeter_step perimeter_tool policy predict --force --values --name members "${images[@]}" --like node-1-plain --out members.policy
+    closed_manifest "$1" members.policy "${@:3}"
+}
+
+@test "a driver, a TPM or a CA that the holder does not know is refused despite --yes, until it is added" {
+    draft 1 2 node-2-driver.policy
+    refuses "drivers and option ROMs (PCR 2)" sign 1 "${shown[@]}" --like node-2-driver
+    [[ $output == *"ete inventory --key KEY DIRECTORY"* ]]
+    run -0 perimeter_tool host check node-2-driver
+    digest=$(awk '/driver or ROM/ { print $4 }' <<<"$output")
+    run -0 inventory 1 node-2-driver/eventlog.bin
+    [[ $output == *"driver or ROM      ${digest:?}"* ]]
+
+    ek=000b$(digest manifest)
+    sed -i "/^node n2 /,/^}/s/ek = .*/ek = $ek/" manifest
+    refuses "node n2 has the TPM ${ek:0:16}" sign 1 "${shown[@]}"
+    inventory 1 --tpm "${ek^^}"
+
+    sed -i "/member_policy/a manufacturer_ca = $(base64 -w0 "$baseline/../ca/root.der")" manifest
+    refuses "manufacturer's CA" sign 1 "${shown[@]}"
+    openssl x509 -inform der -in "$baseline/../ca/root.der" | sed 's/$/\r/' | iconv -t utf-16 >windows.pem
+    inventory 1 windows.pem
+
+    [ ! -e manifest.signed ]
+    run -0 sign 1 "${shown[@]}"
+    [[ $output == *"Newly allowed:"*"node n2, with the TPM ${ek:0:16}, from --tpm"* ]]
+    [[ $output == *"for nodes, from node-2-driver/eventlog.bin"* ]]
+}
+
+@test "a withdrawn image stays refused, whatever is given, until the holder restores it" {
+    draft 1 "1 2" node-{1,2}-plain.policy
+    sign 1 "${shown[@]}"
+    draft 2 2 node-2-plain.policy
+    run -0 sign 1
+    [[ $output == *"Withdrawn:"*"member image 1 ("*"Allowed member images: 2"$'\n'"Allowed node images: 2"* ]]
+    [[ $output == *"Changes:"* && $output != *"The whole manifest"* ]]
+
+    draft 3 "1 2" node-2-plain.policy
+    refuses "member image 1 (" sign 1
+    run -0 inventory 1 images/1/member.efi
+    [[ $output == *"stays withdrawn"* ]]
+    refuses "is withdrawn from version 2 on" sign 1 "${shown[@]}"
+    inventory 1 --restore "$(grep -oP -- '--restore \K\w+' <<<"$output")"
+    run -0 sign 1
+    [[ $output == *$'Newly allowed:\n  member image 1 ('* ]]
+
+    inventory 1 --withdraw "$(perimeter_identity n2 ek)"
+    draft 4 "1 2" node-2-plain.policy
+    refuses "is withdrawn from version 4 on" sign 1
+    sed -i '/^node n2 /,/^}/d' manifest
+    [ "$(sign 1 -o json | jq -r '.withdrawn[].id')" = "$(perimeter_identity n2 ek)" ]
+}
+
+@test "an image that is not a plain build is refused until the holder names each deviation" {
+    mkdir -p images/4
+    image_deviations=lock:ab,add:cd image_make images/4/member.efi member 4
+    cp images/1/node.efi images/4
+    draft 1 4 node-1-plain.policy
+    refuses "member image 4 has the build deviation lock:ab" sign 1 "${shown[@]}"
+    inventory 1 --deviation lock:ab
+    refuses "build deviation add:cd" sign 1 "${shown[@]}"
+    inventory 1 --deviation add:cd
+    sign 1 "${shown[@]}"
+}
+
+@test "a long list of changes is shown to its end" {
+    draft 1 1 node-1-plain.policy
+    awk 'BEGIN { for (i = 0; i < 8; i++) { printf "policy padding%d {\n", i
+        for (k = 0; k < 200; k++) printf "pcr 1 = %064d\n", k; print "}" } }' >>manifest
+    printf 'policy zz {\npcr 1 = %064d\n}\n' 0 >>manifest
+    sign 1 "${shown[@]}" 2>&1 | grep -x '+ policy zz'
+}
+
+@test "the inventory takes nothing from the operator's documents, and is not replaced when it is damaged" {
+    for file in manifest template.signed bundle.other images/1; do
+        run -1 inventory 1 $file
+        [[ $output == *"hint: give CA certificates"* ]]
+    done
+    run -4 inventory 7 ca/*.der
+    run -64 inventory 1 --tpm 000b12
+    run -4 inventory 1 --restore 12345678
+    run -64 perimeter_tool ete inventory --key "$keys/key-1.pem" node-2-driver
+    cmp {holder,"$keys"}/key-1.pem.inventory
+
+    truncate -s -3 "$keys/key-1.pem.inventory"
+    run -1 inventory 1 ca/*.der
+    [[ $output == *"is damaged"* ]]
+}
+
+@test "each change of an honest approval is refused, named on the screen, or known to be harmless" {
+    python3 -B "$scripts/approval_mutations.py" "${TCCP_SEED:-1}"
+}
+
+@test "over a random sequence of manifests, what the screens showed equals what can boot" {
+    python3 -B "$scripts/approval_sequences.py" "${TCCP_SEED:-1}" 40
+}
+
+@test "the same holds at every place in an approval, and for more seeds" {
+    only_with_all
+    for seed in 2 3 4; do
+        python3 -B "$scripts/approval_mutations.py" $seed all
+        python3 -B "$scripts/approval_sequences.py" $seed 300
+    done
+}
