@@ -12,6 +12,7 @@ appliance_init_libinit_a_SOURCES = \
 	%D%/init/kernel_message.c %D%/init/kernel_message.h \
 	%D%/init/log_ring.c %D%/init/log_ring.h \
 	%D%/init/mapper.c %D%/init/mapper.h \
+	%D%/init/memory_reset.c %D%/init/memory_reset.h \
 	%D%/init/network.c %D%/init/network.h \
 	%D%/init/panel.c %D%/init/panel.h \
 	%D%/init/privilege.c %D%/init/privilege.h \

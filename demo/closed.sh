@@ -6,6 +6,7 @@
 #   closed_enter                changes to the operator's directory, and loads the guide's variables
 #   closed_guide HEADING [PAGE] runs the commands under that heading
 #   closed_on NAME              switches a host on; its console is $run/NAME.log. With closed_iommu=off, it has no IOMMU.
+#                               With closed_mor=off, its firmware does not offer to clear the memory after a reset.
 #                               $perimeter/NAME.devices can hold QEMU's options for other drives and NICs.
 #   closed_cut NAME             cuts its power
 #
@@ -143,6 +144,20 @@ closed_devices()
         -device "$nic,netdev=net,mac=$mac,romfile="
 }
 
+# Debian 12's OVMF lacks the variable through which init asks for the memory to be cleared, but keeps one that it finds.
+# So these hosts only pretend to clear it. Debian 13's OVMF creates the variable by itself.
+closed_mor_set()
+{
+    local name=MemoryOverwriteRequestControl variables=$perimeter/$1.vars
+
+    if [ "${closed_mor:-on}" = off ]; then
+        virt-fw-vars --loglevel error --inplace "$variables" --delete $name
+    elif ! virt-fw-vars --loglevel error --input "$variables" --print | grep -w "^$name" >/dev/null; then
+        jq -n --arg name $name '{version: 2, variables: [{name: $name, guid: "e20939be-32d4-41be-a150-897f85d49829",
+            attr: 7, data: "00"}]}' | virt-fw-vars --loglevel error --inplace "$variables" --set-json /dev/stdin
+    fi
+}
+
 closed_on()
 {
     local name=$1 socket=$perimeter/$1.tpm memory=512M devices
@@ -150,6 +165,7 @@ closed_on()
     [[ " $nodes " != *" $name "* ]] || memory=${closed_node_memory:-768M}
     mapfile -t devices < <(closed_devices "$name")
     [ "${closed_iommu:-on}" = off ] || devices+=(-device intel-iommu)
+    closed_mor_set "$name" || return
     closed_clear "$name"
     rm -f "$socket"
     process_start "$name-tpm" env "LD_PRELOAD=$programs/demo/sha256_tpm.so" \

@@ -48,6 +48,9 @@ static void facts_fill(const struct host_facts *facts, Tccp__HostState *state)
     state->role = protobuf_string(image_role_name(facts->init.image.role));
     state->version = protobuf_string(facts->init.image.version);
     state->variant = protobuf_string(facts->init.image.variant);
+    state->release = protobuf_string(facts->init.image.release);
+    state->reset =
+        protobuf_string(facts->init.reset_clears_memory ? "clears-memory" : "keeps-memory");
     state->epoch_min = facts->init.image.epoch_min;
     state->slot = facts->init.slot;
     state->trial_left_s = facts->init.trial_left_s;
@@ -79,7 +82,7 @@ static enum status status_answer(struct operator_call *call)
     struct setting_word name = host_settings_word(&machine->settings, SETTING_NAME, 0);
     struct setting_word words[HOST_ADDRESS_COUNT_MAX];
     char perimeter[PERIMETER_ID_TEXT_SIZE], *addresses[HOST_ADDRESS_COUNT_MAX];
-    char *lines[3][INVENTORY_LINE_COUNT_MAX];
+    char *lines[3][INVENTORY_LINE_COUNT_MAX], *deviations[IMAGE_DEVIATION_COUNT_MAX];
     struct ip_text leased;
     struct host_diagnosis diagnosis;
 
@@ -99,6 +102,10 @@ static enum status status_answer(struct operator_call *call)
         words[i] = host_settings_address(&machine->settings, i);
         addresses[state.n_addresses++] =
             *leased.text && strcmp(words[i].right, "dhcp") == 0 ? leased.text : words[i].right;
+    }
+    state.deviations = deviations;
+    for (unsigned i = 0; i < machine->facts.init.image.deviation_count; i++) {
+        deviations[state.n_deviations++] = machine->facts.init.image.deviations[i];
     }
     state.nics = lines_list(&machine->inventory.nics, lines[0], &state.n_nics);
     state.drives = lines_list(&machine->inventory.drives, lines[1], &state.n_drives);

@@ -230,6 +230,12 @@ struct host_diagnosis host_diagnose(const struct host_facts *facts, uint64_t cal
     if (*facts->init.iommu_fault) {
         return say("no-iommu", "%s", facts->init.iommu_fault);
     }
+    if (init_status_has_reset_fault(&facts->init)) {
+        return say("memory-not-cleared",
+                   "the firmware does not accept the request to clear the memory after a reset; "
+                   "turn on memory overwrite (MOR) in its setup, or build the image with "
+                   "--allow-uncleared-memory, which rules out strict mode");
+    }
     if (*facts->init.fault) {
         return say("setup-failed", "%s", facts->init.fault);
     }

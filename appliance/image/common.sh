@@ -64,8 +64,29 @@ pinned()
         --library-path "$tools$library_directory" "$program" "${@:2}")
 }
 
+# seal_make NAME: notes that this user has made something. Seals stay in the user's own cache, whatever --cache says.
+# Without a writable home there are none, and so nothing is trusted later.
+seal_make()
+{
+    echo "$1" >"$work/seal-$1"
+    install -D "$work/seal-$1" "$own_cache/seals/$1" 2>/dev/null || true
+}
+
+# The content counts, because options such as --lock can create a file with any name.
+seal_exists()
+{
+    grep -qsxF -- "$1" "$work/seal-$1" "$own_cache/seals/$1"
+}
+
+# entry_seal DIRECTORY: prints the name of the seal for a cache entry with this name and content.
+entry_seal()
+{
+    echo "${1##*/}-$(TAR_OPTIONS='' tar -c -C "$1" --sort=name --mtime=@0 --numeric-owner . | sha256)"
+}
+
 # cached KIND HASH COMMAND...: prints the path of a cache entry. If the entry is missing, the command makes it in the
 # directory that it gets as its last argument. Builds can share a cache, and a killed build leaves no partial entry.
+# The directory of --cache may come from the operator, so an entry there counts only if it is as this user has made it.
 cached()
 {
     local entry=$cache/$1/$2
@@ -73,9 +94,14 @@ cached()
     mkdir -p "$cache/$1"
     {
         flock 9
+        if [[ $cache != "$own_cache" && -d $entry ]] && ! seal_exists "$(entry_seal "$entry")"; then
+            say "Replacing $entry, which was made elsewhere or has changed."
+            rm -rf "$entry"
+        fi
         if [ ! -d "$entry" ]; then
             mkdir "$work/$2"
             "${@:3}" "$work/$2" >&2
+            [ "$cache" = "$own_cache" ] || seal_make "$(entry_seal "$work/$2")"
             mv -T "$work/$2" "$entry"
         fi
         touch "$entry"

@@ -217,21 +217,34 @@ contents_make()
     contained_packages >"$1/packages"
 }
 
-contents_inputs()
+programs_inputs()
 {
-    local program addition
+    local program
 
-    echo "$role $variant ${base##*/} ${tools##*/} ${kernel##*/}"
-    cat "$parts"/{common.sh,contents.sh,files,firmware,group,modules,passwd,programs} "$top/appliance/ima-policy"
     for program in $(rows "$parts/programs" init "$role"); do
         [ -f "$programs/$program" ] || die "$programs/$program is missing. Run make in $programs."
         sha256 <"$programs/$program"
     done
-    for addition in "${additions[@]}"; do
+}
+
+# additions_inputs PATH=FILE...
+additions_inputs()
+{
+    local addition
+
+    for addition; do
         echo "${addition%%=*}"
         addition_mode "${addition#*=}"
         sha256 <"${addition#*=}"
     done
+}
+
+contents_inputs()
+{
+    echo "$role $variant ${base##*/} ${tools##*/} ${kernel##*/}"
+    cat "$parts"/{common.sh,contents.sh,files,firmware,group,modules,passwd,programs} "$top/appliance/ima-policy"
+    programs_inputs
+    additions_inputs "${additions[@]}"
 }
 
 # Prints a directory with `root`, `initrd` and `packages`.

@@ -67,6 +67,7 @@ lock_refresh()
         } | awk '{ set = $1; $1 = ""; sets[$0] = sets[$0] "," set }
             END { for (line in sets) print substr(sets[line], 2) line }' | sort -k 2
     } >"$work/lock"
+    seal_make "lock-$(lock_digest "$work/lock")"
     mv "$work/lock" "$lock"
 }
 
@@ -78,7 +79,7 @@ lock_satisfy()
     newer=$cache/newer-$(cat "$lock" "$parts/packages" | sha256 | cut -c 1-16).lock
     {
         flock 9
-        if [[ $allow_newer == yes && -f $newer ]]; then
+        if [[ $allow_newer == yes && -f $newer ]] && seal_exists "lock-$(lock_digest "$newer")"; then
             lock=$newer
             say "Using the newer packages in $lock."
         fi

@@ -11,6 +11,7 @@ kernel_options()
     local consoles='earlycon=efifb earlyprintk=ttyS1,115200,keep console=ttyS0,115200 console=tty0' changes=''
 
     [ "$early_dma" = block ] || changes+='s/efi=disable_early_pci_dma//;'
+    [ "$uncleared_memory" = refuse ] || changes+='s/tccp.reset=clears_memory//;'
     [ "$diagnostic" = no ] || changes+="s/console=null/$consoles/; s/panic=-1/panic=0/"
     sed "s/#.*//; s/\r//; $changes" "$top/appliance/cmdline" | xargs
 }
@@ -31,7 +32,7 @@ sections_place()
     done
 }
 
-# uki_make INITRD IMAGE
+# uki_make INITRD DEVIATIONS-FILE IMAGE
 uki_make()
 {
     local identity=$work/identity linux=("$kernel"/boot/vmlinuz-*) id=tccp-$role sections
@@ -40,6 +41,7 @@ uki_make()
     [ "$diagnostic" = no ] || id=tccp-diagnostic-$role
     mkdir -p "$identity"
     printf '%s\n' "ID=$id" "VARIANT_ID=$variant" "VERSION_ID=$version" "TCCP_TIME=$time" >"$identity/os-release"
+    inputs_labels "$2" >>"$identity/os-release"
     printf '%s tccp.perimeter=%s tccp.epoch=%s' "$(kernel_options)" "$perimeter" "$epoch" >"$work/cmdline"
     [ -z "$succession" ] || printf ' tccp.succession=%s' "$succession" >>"$work/cmdline"
     printf %s "$nts_words" >>"$work/cmdline"
@@ -50,10 +52,10 @@ uki_make()
         .initrd "$work/initrd" .linux "${linux[0]}")
     # --preserve-dates keeps the time of day out of the header. --strip-all leaves nothing after the last section, so
     # that signing adds no padding, which would change the digest.
-    pinned objcopy --preserve-dates --strip-all "${sections[@]}" "$base$uki_stub" "$2"
-    touch "$2"
-    chmod 644 "$2"
-    [ "$(stat -c %s "$2")" -le $uki_size_max ] ||
+    pinned objcopy --preserve-dates --strip-all "${sections[@]}" "$base$uki_stub" "$3"
+    touch "$3"
+    chmod 644 "$3"
+    [ "$(stat -c %s "$3")" -le $uki_size_max ] ||
         die "The $role image is larger than $((uki_size_max >> 20)) MiB, so it would not fit a host's slot."
 }
 

@@ -3,12 +3,14 @@
  *
  * Invariant: the kernel is closed before the operator's configuration is parsed, the network is up,
  * or any service runs. A host on which that fails starts nothing. It starts no program that could
- * obtain a key without an IOMMU, or before the image's NTS servers, if any, have set the clock. A
- * diagnostic image never starts one.
+ * obtain a key without an IOMMU, or before the image's NTS servers, if any, have set the clock. The
+ * same holds unless the firmware will clear the memory after a reset, or the image says that it
+ * does not require this. A diagnostic image never starts such a program.
  */
 #include "appliance/init/iommu.h"
 #include "appliance/init/kernel.h"
 #include "appliance/init/kernel_log.h"
+#include "appliance/init/memory_reset.h"
 #include "appliance/init/requests.h"
 #include "appliance/init/run_files.h"
 #include "appliance/init/secure_boot.h"
@@ -147,6 +149,7 @@ static void boot(struct closed_host *host)
     }
     panel_attach(host->panel);
     is_in_setup_mode = secure_boot_unlock(host->slots.variables);
+    host->status.reset_clears_memory = memory_reset_request(host->slots.variables);
     host->kernel_log = kernel_log_open();
     if (!run_files_prepare() ||
         !volume_mirror_open(&host->drives.volume, drive_set_volume_size(&host->drives)) ||
@@ -207,6 +210,12 @@ static void hardware_tend(struct closed_host *host)
     run_files_mark_degraded(state == MIRROR_DEGRADED || state == MIRROR_REBUILDING);
 }
 
+static bool may_obtain_keys(const struct init_status *status)
+{
+    return !status->iommu_fault[0] && !init_status_has_reset_fault(status) &&
+           !status->awaits_time && !status->image.is_diagnostic;
+}
+
 static void serve(struct closed_host *host)
 {
     const int signals = child_signals_open();
@@ -222,8 +231,7 @@ static void serve(struct closed_host *host)
             tended_s = uptime_s();
         }
         host_services_tend(&host->services, host->volume.is_mounted,
-                           !host->status.iommu_fault[0] && !host->status.awaits_time &&
-                               !host->status.image.is_diagnostic);
+                           may_obtain_keys(&host->status));
         if (host->status.awaits_time) {
             time_check(host);
         }

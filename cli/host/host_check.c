@@ -82,8 +82,8 @@ static void hardware_check(struct checkup *checkup)
     if (!file_exists(MEMORY_OVERWRITE_PATH)) {
         checkup_warning(checkup, "memory-not-cleared",
                         "the firmware does not offer to clear the memory after a reset",
-                        "turn on its memory overwrite (MOR), or ask the vendor whether it always "
-                        "clears the memory");
+                        "turn on its memory overwrite (MOR); otherwise the server needs images "
+                        "that were built with --allow-uncleared-memory, and cannot be strict");
     }
     drives_check(checkup);
 }

@@ -138,7 +138,8 @@ static enum exit_code return_await(struct update_job *job, const struct update_r
             (is_late || waited_s >= patience_s)) {
             return refusal_report(job);
         }
-        if (is_late || strcmp(job->host.state->code, "no-iommu") == 0) {
+        if (is_late || strcmp(job->host.state->code, "no-iommu") == 0 ||
+            strcmp(job->host.state->code, "memory-not-cleared") == 0) {
             return report(job->cli, EXIT_NOT_READY, RESUME_HINT, "%s is not back in service: %s",
                           job->name, job->host.state->text);
         }

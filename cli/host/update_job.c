@@ -80,7 +80,7 @@ struct trial_outcome {
 static bool is_hopeless(const char *code)
 {
     return strcmp(code, "boot-refused") == 0 || strcmp(code, "no-iommu") == 0 ||
-           strcmp(code, "cannot-run-vms") == 0;
+           strcmp(code, "memory-not-cleared") == 0 || strcmp(code, "cannot-run-vms") == 0;
 }
 
 /* Waits until the coordinator accepts the host in this slot, or until that is hopeless. */

@@ -59,8 +59,9 @@ static bool number_find(struct view text, const char *key, uint64_t *ret_number)
 
 static bool sha256_find(struct view text, const char *key, char *ret_hex)
 {
-    return word_find(text, key, ret_hex, 2 * SHA256_SIZE + 1) &&
-           strspn(ret_hex, DIGITS "abcdef") == 2 * SHA256_SIZE;
+    enum { LENGTH = 2 * SHA256_SIZE };
+
+    return word_find(text, key, ret_hex, LENGTH + 1) && strspn(ret_hex, DIGITS "abcdef") == LENGTH;
 }
 
 /* The pin may be absent, but a malformed one must not count as none. */

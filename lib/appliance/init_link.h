@@ -99,10 +99,17 @@ struct init_status {
     bool is_volume_mounted;
     bool was_clock_behind; /* The clock was older than the image at boot, and was set forward. */
     bool awaits_time; /* The service is held back until the image's NTS servers set the clock. */
+    bool reset_clears_memory; /* The firmware has stored init's request to do so. */
     enum service_state service;
     char fault[INIT_SENTENCE_SIZE];       /* A problem that init itself has met, or empty. */
     char iommu_fault[INIT_SENTENCE_SIZE]; /* The service starts only if this is empty. */
 };
+
+/* The service starts only if this is false. */
+static inline bool init_status_has_reset_fault(const struct init_status *status)
+{
+    return !status->reset_clears_memory && !status->image.allows_uncleared_memory;
+}
 
 /* The descriptor that init has passed, now closed on exec. Returns -1 on an ordinary host. */
 int init_link_inherited(void);

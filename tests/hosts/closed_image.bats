@@ -126,6 +126,66 @@ mirror_lists_make() {
     [[ $output == *'diagnostic image'* ]]
 }
 
+# label_of IMAGE KEY
+label_of() {
+    objcopy -O binary -j .osrel "$1" os-release
+    sed -n "s/^$2=//p" os-release
+}
+
+@test "an image records its release, its lock file, and a word for each deviation that changes with its input" {
+    local option
+
+    [ "$(label_of "$images/member.efi" TCCP_RELEASE)" = "$(label_of "$images/member.efi" VERSION_ID)" ]
+    [ "$(label_of "$images/member.efi" TCCP_LOCK)" = "$(sha256sum <"$lock" | cut -c 1-64)" ]
+    grep -E '^programs:[0-9a-f]{64}$' "$images/member.deviations"
+    refute grep -E '^(add|time):' "$images/member.deviations"
+    refute cmp -s "$images"/{member,node}.deviations
+    echo 1 >one
+    echo 2 >two
+    for option in /a=one /a=two /b=two; do
+        SOURCE_DATE_EPOCH=7 build --add $option --version 1 member
+        grep -x time:7 out/member.deviations
+        grep ^add: out/member.deviations >>words
+        [ "$(label_of out/member.efi TCCP_DEVIATIONS)" = "$(paste -sd , out/member.deviations)" ]
+    done
+    [ "$(sort -u words | wc -l)" = 3 ]
+    [ "$(label_of out/member.efi TCCP_RELEASE)" = "$(label_of "$images/member.efi" TCCP_RELEASE)" ]
+    predict out member
+}
+
+@test "a lock file from elsewhere is used only with consent, and is a deviation unless only its line endings differ" {
+    local digest
+
+    echo '# from the operator' | cat "$lock" - >other.lock
+    digest=$(sha256sum <other.lock | cut -c 1-64)
+    run -1 build --lock other.lock member
+    [[ $output == *"TCCP_TRUSTED_LOCK=$digest"* ]]
+    TCCP_TRUSTED_LOCK=1 run -1 build --lock other.lock member
+    TCCP_TRUSTED_LOCK=$digest build --lock other.lock member
+    [[ $(label_of out/member.efi TCCP_DEVIATIONS) == "lock:$digest,"* ]]
+    sed 's/$/\r/' "$lock" >windows.lock
+    [ "$(build --lock windows.lock member | digest_of member)" = "$(digest_of member <"$images.txt")" ]
+}
+
+@test "what others have put into the directory of --cache does not reach the image" {
+    mkdir cache
+    ln -s "$cache/debs" cache/
+    build --cache cache member >first
+    build --cache cache member 2>log | cmp - first
+    refute grep -E 'Unpacking|Packing' log
+    echo backdoor | tee -a cache/contents/*/initrd cache/trees/*/boot/vmlinuz-*
+    build --cache cache member 2>log | cmp - first
+    [ "$(grep -c Replacing log)" = 2 ]
+}
+
+@test "an image says whether it requires that a reset clears the memory" {
+    objcopy -O binary -j .cmdline "$images/member.efi" cmdline
+    grep -w tccp.reset=clears_memory cmdline
+    build --allow-uncleared-memory member
+    objcopy -O binary -j .cmdline out/member.efi cmdline
+    refute grep tccp.reset cmdline
+}
+
 @test "options cannot add words to the command line or write outside the root" {
     run -2 build --perimeter "$id init=/x"
     run -2 build --epoch '1 lockdown=none'
@@ -166,6 +226,7 @@ ca_make() {
     iconv -t UTF-16 b.pem >wide
     build member --nts-server={Time.test,192.0.2.1:99} --nts-ca 'a bundle' >first
     cat a.pem b.pem | cmp - out/member.root/etc/nts-ca.pem
+    refute grep ^add: out/member.deviations
     grep -qaF "tccp.nts=time.test,192.0.2.1:99 tccp.nts_ca=$(cat a.der b.der | sha256sum | cut -c 1-64)" out/member.efi
     build member --nts-server={time.test,192.0.2.1:99} --nts-ca a.der --nts-ca wide | cmp - first
 }
@@ -277,33 +338,35 @@ ca_make() {
 }
 
 # The second build has no git, another umask and time zone, and its cache on another kind of file system. The two share
-# only the downloaded packages. A package of our own carries the later clock into the compiler's root directory.
+# only the downloaded packages. Another lock file would change the image, so the later clock enters the compiler's root
+# directory through the second user's own cache.
 @test "two whole builds in two directories on two dates give the same images" {
-    local digest second="$PWD/second build"
+    local tree second="$PWD/second build"
 
-    mkdir -p cache "$second"/{source,cache} clock/{DEBIAN,etc}
+    mkdir -p cache "$second"/{source,cache} clock/etc
     "$TOP_SRCDIR/build-aux/copy-sources" "$TOP_SRCDIR" "$second/source"
     ln -s "$cache/debs" cache/
     "$TOP_SRCDIR/appliance/build" --perimeter "$id" --lock "$lock" --allow-newer --cache cache --out out
 
     gcc -shared -fPIC -o clock/etc/later.so "$TOP_SRCDIR/tests/hosts/later_clock.c"
     echo /etc/later.so >clock/etc/ld.so.preload
-    printf '%s\n' 'Package: clock' 'Version: 1' 'Architecture: amd64' >clock/DEBIAN/control
-    dpkg-deb --build --nocheck clock clock.deb
-    digest=$(sha256sum <clock.deb | cut -c 1-64)
-    cp "$(compgen -G 'cache/newer-*.lock' || echo "$lock")" later.lock
-    echo "compiler clock 1 $digest debian pool/clock/clock_1_amd64.deb" >>later.lock
-    second=$second digest=$digest TZ=Pacific/Auckland unshare --mount bash -e <<'END'
+    cp "$(compgen -G 'cache/newer-*.lock' || echo "$lock")" used.lock
+    tree=$(realpath "$(dirname cache/trees/*/usr/bin/make)/../..")
+    second=$second tree=$tree TZ=Pacific/Auckland unshare --mount bash -e <<'END'
         next_year=$(date -d '1 year' +%s)
         mount -t overlay -o lowerdir=clock/etc:/etc overlay /etc
         mount -t tmpfs tmpfs "$second/cache"
-        cp -rs "$cache/debs" "$second/cache/"
-        cp clock.deb "$second/cache/debs/$digest.deb"
+        own=$second/cache/tccp/appliance
+        mkdir -p "$own/trees"
+        cp -rs "$cache/debs" "$own/"
+        cp -a "$tree" "$own/trees/"
+        cp clock/etc/* "$own/trees/${tree##*/}/etc/"
+        export XDG_CACHE_HOME=$second/cache TCCP_TRUSTED_LOCK=$(sha256sum <used.lock | cut -c 1-64)
         umask 077
-        "$second/source/appliance/build" --perimeter "$id" --lock later.lock --cache "$second/cache" \
-            --out "$second/out" </dev/null
+        "$second/source/appliance/build" --perimeter "$id" --lock used.lock --out "$second/out" </dev/null
         [ "$(env -i date +%s)" -gt "$next_year" ]
-        [ "$(unshare --root="$(dirname "$second"/cache/trees/*/etc/later.so)/.." date +%s)" -gt "$next_year" ]
+        [ "$(unshare --root="$own/trees/${tree##*/}" date +%s)" -gt "$next_year" ]
 END
+    refute grep -v ^lock: out/*.deviations
     diff -r --no-dereference -x '*.json' out "$second/out"
 }

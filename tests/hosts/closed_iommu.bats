@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Closed nodes that must not start their agent, even though the key holders approve them. All other tests boot their
-# hosts with an IOMMU. The tests of this file build on each other: the first one boots the hosts.
+# hosts with an IOMMU, and with firmware that offers to clear the memory. The tests of this file build on each other: the
+# first one boots the hosts.
 # network: its own
 
 # shellcheck source=tests/hosts/site.bash
@@ -8,6 +9,17 @@
 
 setup_file() {
     closed_begin tc1 n1
+}
+
+# agent_stays_off CODE: init starts an agent together with tccp-host, and an agent writes to the log as it starts. Only
+# time can show that there is none, so this waits until the diagnosis is ten seconds old.
+agent_stays_off() {
+    closed_await n1 "diagnosis code=$1"
+    sleep 10
+    [ "$(closed_status n1 .code)" = "$1" ]
+    [ "$(tccpctl status -o json | jq .nodes_live)" = 0 ]
+    run -0 tccpctl host log n1
+    [[ $output != *nodeagent:* ]]
 }
 
 @test "the key holders found a site with ete approve" {
@@ -30,14 +42,34 @@ setup_file() {
 }
 
 @test "a node without an IOMMU says so, and does not start its agent" {
-    closed_await n1 'diagnosis code=no-iommu'
-    # The diagnosis is repeated every minute. An agent would have written to the log by then.
-    closed_clear n1
-    closed_await n1 'diagnosis code=no-iommu'
-    [ "$(tccpctl status -o json | jq .nodes_live)" = 0 ]
+    agent_stays_off no-iommu
     [[ $(closed_status n1 .text) == *VT-d* ]]
-    run -0 tccpctl host log n1
-    [[ $output != *nodeagent:* ]]
+}
+
+@test "a working host has asked its firmware to clear the memory after any reset, and shows how it was built" {
+    virt-fw-vars --input "$perimeter/tc1.vars" --output-json variables
+    [ "$(jq -r '.variables[] | select(.name == "MemoryOverwriteRequestControl").data' variables)" = 11 ]
+    [ "$(closed_status tc1 .reset)" = clears-memory ]
+    [[ $(tccpctl --version) == *" $(closed_status tc1 .release)"* ]]
+    closed_status tc1 '.deviations[]' | grep -E '^programs:[0-9a-f]{64}$'
+}
+
+@test "a node whose firmware does not offer to clear the memory says so, and does not start its agent" {
+    closed_cut n1
+    closed_mor=off closed_on n1
+    agent_stays_off memory-not-cleared
+    [ "$(closed_status n1 .reset)" = keeps-memory ]
+}
+
+@test "an image that allows uncleared memory starts its agent on that firmware" {
+    only_with_all
+    closed_cut n1
+    closed_build lenient --allow-uncleared-memory node
+    closed_plant n1 lenient/node.efi
+    closed_mor=off closed_on n1
+    # The key holders have not approved this image, so the agent gets as far as a refusal.
+    closed_await n1 'diagnosis code=boot-refused'
+    [ "$(closed_status n1 .reset)" = keeps-memory ]
 }
 
 @test "a diagnostic image shows the kernel's console, and does not start its agent" {

@@ -1,5 +1,5 @@
 # Closed hosts, booted in QEMU.
-TESTS += %D%/closed_node.bats %D%/closed_iommu.bats
+TESTS += %D%/closed_node.bats %D%/closed_iommu.bats %D%/build_inputs.bats
 LONG_TESTS += %D%/closed_rotation.bats %D%/closed_quickstart.bats %D%/closed_ceph.bats %D%/closed_ec2.bats %D%/closed_upgrade.bats
 LONG_TESTS += %D%/closed_reboots.bats %D%/closed_perimeter.bats %D%/closed_server.bats %D%/closed_tampering.bats \
 	%D%/closed_image.bats %D%/closed_hardware.bats %D%/closed_site.bats %D%/closed_site_changes.bats

@@ -141,8 +141,10 @@ static enum status answer(int drive, struct init_status *status, uint32_t code, 
 
 int main(int argc, char **argv)
 {
-    struct init_status status = {
-        .sector_size = 512, .drive_size = DRIVE_SIZE_MIN, .service = SERVICE_RUNNING};
+    struct init_status status = {.sector_size = 512,
+                                 .drive_size = DRIVE_SIZE_MIN,
+                                 .service = SERVICE_RUNNING,
+                                 .reset_clears_memory = true};
     const int drive = open("drive", O_RDWR | O_CLOEXEC);
     uint32_t code = INIT_STATUS;
     int link[2], child_status = 1;

@@ -14,7 +14,8 @@ enum { NOW_S = 1800000000 };
 
 static struct host_facts facts_of(const char *lines)
 {
-    struct host_facts facts = {.init.service = SERVICE_RUNNING, .now_s = NOW_S};
+    struct host_facts facts = {.init = {.service = SERVICE_RUNNING, .reset_clears_memory = true},
+                               .now_s = NOW_S};
 
     service_history_parse(&facts.history, view_string(lines), 0);
     return facts;
@@ -144,5 +145,15 @@ TEST(a_host_without_a_lease_says_so)
     memcpy(facts.init.dhcp_interface, "eth0", sizeof "eth0");
     expect(&facts, 0, "wrong-network", "no DHCP server has given eth0");
     facts.init.lease.address[0] = 10;
+    expect(&facts, 0, "ok", "registered");
+}
+
+TEST(memory_that_outlives_a_reset_is_a_fault_unless_the_image_allows_it)
+{
+    struct host_facts facts = facts_of(REGISTERED("tccp-launcher"));
+
+    facts.init.reset_clears_memory = false;
+    expect(&facts, 0, "memory-not-cleared", "--allow-uncleared-memory");
+    facts.init.image.allows_uncleared_memory = true;
     expect(&facts, 0, "ok", "registered");
 }
