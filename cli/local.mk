@@ -120,6 +120,8 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/closed_review.c %D%/perimeter/closed_review.h \
 	%D%/perimeter/cluster_backup.c %D%/perimeter/cluster_backup.h \
 	%D%/perimeter/confirmations.c %D%/perimeter/confirmations.h \
+	%D%/perimeter/strict_review.c %D%/perimeter/strict_review.h \
+	%D%/perimeter/strict_rules.c %D%/perimeter/strict_rules.h \
 	%D%/perimeter/effect.c %D%/perimeter/effect.h \
 	%D%/perimeter/ete.c \
 	%D%/perimeter/ete_approve.c \

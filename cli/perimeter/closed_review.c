@@ -379,6 +379,29 @@ enum exit_code closed_review_run(struct closed_review *review)
 
 /* --- signing --- */
 
+enum exit_code closed_review_sign_beside(const struct closed_review *review,
+                                         const struct signing_job *job)
+{
+    OWN(signed_document) Tccp__SignedDocument *present = NULL, *so_far = NULL;
+    size_t count;
+
+    if (file_exists(job->out_path)) {
+        CLI_TRY(signed_document_load(review->cli, job->out_path, &present));
+        if (view_equal(protobuf_view(present->document), job->document) &&
+            signing_has_key(present, &review->signing->key_id)) {
+            return EXIT_DONE;
+        }
+    }
+    CLI_TRY(signing_look(review->cli, review->signing, job, &so_far));
+    CLI_TRY(signing_end(review->cli, review->signing, job, so_far, &count));
+    /* An approval carries all the files. */
+    if (review->cli->command->run != ete_approve) {
+        note(review->cli, "%s has %zu of %" PRIu32 " signatures. Pass it on together with %s.",
+             job->out_path, count, review->signing->files.root.threshold, review->out_path);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code statement_sign(const struct closed_review *review)
 {
     const struct manifest *manifest = review->manifest;
@@ -386,28 +409,12 @@ static enum exit_code statement_sign(const struct closed_review *review)
         {manifest->perimeter_id, manifest->epoch}, review->seed, manifest->digest};
     struct signing_job job = {
         .kind = DOCUMENT_CLOSED_MEMBERS, .scope = statement.scope, .out_path = review->path};
-    OWN(signed_document) Tccp__SignedDocument *present = NULL, *so_far = NULL;
     OWN(bytes) struct bytes document = {0};
     const enum status status = closed_members_build(&statement, &document);
-    size_t count;
 
     CLI_TRY(cli_check(review->cli, "make the statement", status));
     job.document = bytes_view(&document);
-    if (file_exists(review->path)) {
-        CLI_TRY(signed_document_load(review->cli, review->path, &present));
-        if (view_equal(protobuf_view(present->document), job.document) &&
-            signing_has_key(present, &review->signing->key_id)) {
-            return EXIT_DONE;
-        }
-    }
-    CLI_TRY(signing_look(review->cli, review->signing, &job, &so_far));
-    CLI_TRY(signing_end(review->cli, review->signing, &job, so_far, &count));
-    /* An approval carries both files. */
-    if (review->cli->command->run != ete_approve) {
-        note(review->cli, "%s has %zu of %" PRIu32 " signatures. Pass it on together with %s.",
-             review->path, count, review->signing->files.root.threshold, review->out_path);
-    }
-    return EXIT_DONE;
+    return closed_review_sign_beside(review, &job);
 }
 
 enum exit_code closed_review_commit(struct closed_review *review)

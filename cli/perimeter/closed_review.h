@@ -61,6 +61,10 @@ enum exit_code closed_review_run(struct closed_review *review);
  * repeated. */
 enum exit_code closed_review_commit(struct closed_review *review);
 
+/* Signs a statement that travels beside the main document, unless its file has this signature. */
+enum exit_code closed_review_sign_beside(const struct closed_review *review,
+                                         const struct signing_job *job);
+
 /* Adds the images and the statement's file to an answer. */
 void closed_review_describe(const struct closed_review *review, struct value *object);
 

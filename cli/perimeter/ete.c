@@ -250,6 +250,10 @@ static enum exit_code ete_new_key(struct cli *cli)
     {"firmware-application", 0, "DIGEST",                                                          \
      "let the firmware start this application before the image; repeatable"},                      \
     {"closed-since", 0, "EPOCH", "vouch for the closed epochs from before this key took part"},    \
+    {"strict", 0, NULL, "also sign the statement on strict mode, now and from now on"},            \
+    {"lapse", 0, NULL, "state that strict mode has lapsed until the next rotation"},               \
+    {"strict-statement", 0, "FILE",                                                                \
+     "a complete statement on strict mode, if this key has signed none in the epoch"},             \
     {"closed", 0, "FILE", "a complete statement on closed members, if this key has signed none"}
 /* clang-format on */
 OPTIONS(ete_init_options) = {
@@ -407,6 +411,10 @@ const struct cli_command ete_commands[] = {
      "as --image. All TPMs and firmware must be in your inventory (`ete inventory`). The command "
      "then also signs "
      "the statement on closed members, whose file name is the output's with .closed added.\n"
+     "With --strict, it also signs the statement on strict mode, in a file with .strict added. The "
+     "key then does so with every later manifest, and refuses those that break its conditions. "
+     "Strict mode begins only if all members have confirmed the last withdrawal, so give the "
+     "option to `ete endorse` instead if one is pending.\n"
      "Examples:\n"
      "  tccpctl ete sign manifest --key ete/key-1.pem\n"
      "  tccpctl ete sign manifest.signed --key ete/key-2.pem",
@@ -444,6 +452,8 @@ const struct cli_command ete_commands[] = {
      "After each new manifest, give a request from every other closed member as --confirmation. It "
      "shows that withdrawn images can no longer open that member's seed. Members that were updated "
      "from 0.3 confirm once the command level is 8.\n"
+     "A strict epoch is renewed only if all members have confirmed the last withdrawal, and all "
+     "images pin the latest succession. --strict begins strict mode, at a founding or a renewal.\n"
      "With --from-backup, REQUEST is a backup from before a change of the key holders. You then "
      "sign its endorsement "
      "again, with the same dates, so that it can be restored.\n"

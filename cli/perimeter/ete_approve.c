@@ -14,6 +14,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/client/base/files.h"
 #include "lib/perimeter/approval.h"
+#include "lib/perimeter/strict_mode.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +32,7 @@ struct approving {
     /* The command that does the work, and the memory of its options. */
     struct cli inner;
     struct option_spec specs[OPTION_COUNT_MAX];
-    char *paths[OPTION_COUNT_MAX + 6];
+    char *paths[OPTION_COUNT_MAX + 7];
     size_t path_count;
 };
 
@@ -103,6 +104,22 @@ static enum exit_code parts_give(struct approving *job, const char *option, cons
     return EXIT_DONE;
 }
 
+/* The approval only proposes strict mode or its lapse. The holder's ledger has the last word. */
+static enum exit_code strict_unpack(struct approving *job)
+{
+    const Tccp__Approval *approval = job->approval;
+
+    if (approval->proposes_strict || approval->proposes_lapse) {
+        CLI_TRY(inner_give(job, approval->proposes_strict ? "strict" : "lapse", ""));
+    }
+    if (approval->signed_strict.len > 0) {
+        CLI_TRY(file_create(&job->cli->client,
+                            path_keep(job, job->directory, SIGNED_NAME STRICT_SUFFIX), 0600,
+                            protobuf_view(approval->signed_strict)));
+    }
+    return part_give(job, "strict-statement", "strict-statement", approval->strict);
+}
+
 static enum exit_code parts_unpack(struct approving *job)
 {
     const Tccp__Approval *approval = job->approval;
@@ -114,6 +131,7 @@ static enum exit_code parts_unpack(struct approving *job)
     CLI_TRY(part_give(job, NULL, "request", approval->request));
     CLI_TRY(part_give(job, is_manifest ? "bundle" : "manifest", BUNDLE_NAME, approval->bundle));
     CLI_TRY(part_give(job, "closed", "statement", approval->closed));
+    CLI_TRY(strict_unpack(job));
     if (!option_is_set(job->cli, "backup")) {
         CLI_TRY(part_give(job, "backup", "coordinator.backup", approval->backup));
     }
@@ -239,9 +257,10 @@ static enum exit_code signatures_store(const struct approving *job, const char *
         {"THRESHOLD", "threshold", 0}, {"COMPLETE", "complete", 0}, {NULL, NULL, 0}};
     const struct phrase signed_path = phrase_of("%s/" SIGNED_NAME, job->directory);
     const struct phrase closed_path = phrase_of("%s" CLOSED_MEMBERS_SUFFIX, signed_path.text);
+    const struct phrase strict_path = phrase_of("%s" STRICT_SUFFIX, signed_path.text);
     const struct client_context *client = &job->cli->client;
     OWN(signed_document) Tccp__SignedDocument *document = NULL;
-    OWN(bytes) struct bytes content = {0}, statement = {0}, packed = {0};
+    OWN(bytes) struct bytes content = {0}, statement = {0}, strict = {0}, packed = {0};
     OWN(value) struct value *object = value_object();
     Tccp__Approval approval = *job->approval;
     bool is_complete;
@@ -251,6 +270,10 @@ static enum exit_code signatures_store(const struct approving *job, const char *
     if (file_exists(closed_path.text)) {
         CLI_TRY(file_load(client, closed_path.text, APPROVAL_SIZE_MAX, &statement));
     }
+    if (file_exists(strict_path.text)) {
+        CLI_TRY(file_load(client, strict_path.text, APPROVAL_SIZE_MAX, &strict));
+    }
+    approval.signed_strict = protobuf_data(bytes_view(&strict));
     approval.signed_document = protobuf_data(bytes_view(&content));
     approval.signed_closed = protobuf_data(bytes_view(&statement));
     CLI_TRY(cli_check(job->cli, "pack the approval",

@@ -96,13 +96,14 @@ static enum exit_code document_of(const struct cli *cli, const struct signing *s
     return cli_check(cli, "make the endorsement", status);
 }
 
-static enum exit_code document_limit(struct closed_review *review, uint64_t endorsed_until_s,
+static enum exit_code document_limit(struct closed_review *review,
+                                     const struct strict_review *strict, uint64_t endorsed_until_s,
                                      bool is_from_file, struct bytes *document)
 {
     struct endorsement endorsement;
 
     ASSERT(endorsement_parse(bytes_view(document), &endorsement, NULL) == STATUS_OK);
-    CLI_TRY(withdrawal_review(review, endorsed_until_s, is_from_file, &endorsement));
+    CLI_TRY(withdrawal_review(review, strict, endorsed_until_s, is_from_file, &endorsement));
     bytes_free(document);
     return cli_check(review->cli, "make the endorsement",
                      endorsement_build(&endorsement, document));
@@ -122,7 +123,8 @@ static void terms_show(const struct cli *cli, struct view document, const struct
 }
 
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
-                             const struct signing_job *job, const struct tpm_verdict *verdict,
+                             const struct strict_review *strict, const struct signing_job *job,
+                             const struct tpm_verdict *verdict,
                              const struct confirmations *confirmations, size_t count)
 {
     OWN(value) struct value *object = value_object();
@@ -131,6 +133,7 @@ static enum exit_code answer(const struct cli *cli, const struct closed_review *
     ASSERT(endorsement_parse(job->document, &endorsement, NULL) == STATUS_OK);
     signing_describe(object, review->signing, job, count);
     closed_review_describe(review, object);
+    strict_review_describe(strict, review, object);
     value_set_perimeter(object, "perimeter", &endorsement.perimeter_id);
     value_set_number(object, "epoch", endorsement.epoch);
     value_set_string(object, "member", review->request->member->name);
@@ -157,6 +160,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     OWN(bytes) struct bytes document = {0};
     struct digest seed = endorsement_seed(&request->endorsement);
     struct confirmations confirmations;
+    struct strict_review strict;
     struct tpm_verdict verdict;
     size_t count = 0;
 
@@ -168,9 +172,10 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     CLI_TRY(closed_review_run(&review));
     CLI_TRY(tpm_review_endorsement(&review, request_bytes, &verdict));
     CLI_TRY(ete_backup_drill(cli, signing, &request->endorsement));
-    CLI_TRY(document_limit(&review, verdict.endorsed_until_s, so_far != NULL, &document));
-    job.document = bytes_view(&document);
     CLI_TRY(confirmations_review(&review, &confirmations));
+    CLI_TRY(strict_review_run(&review, &confirmations, &strict));
+    CLI_TRY(document_limit(&review, &strict, verdict.endorsed_until_s, so_far != NULL, &document));
+    job.document = bytes_view(&document);
     terms_show(cli, job.document, manifest);
     note(cli, "Member %s was appraised: its quote covers this seed, and its PCRs are allowed.",
          request->member->name);
@@ -190,7 +195,8 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     }
     CLI_TRY(confirm(cli, "Endorse the seed of %s for epoch %" PRIu64, request->member->name,
                     request->endorsement.epoch));
-    /* This comes first, or a kill in between would leave the epoch recorded as open. */
+    CLI_TRY(strict_review_commit(&strict, &review));
+    /* In another order, a kill in between would leave the epoch recorded as open. */
     CLI_TRY(closed_review_commit(&review));
     CLI_TRY(
         ledger_note(cli, signing->key_path, LEDGER_ENDORSEMENT, request->endorsement.epoch, &seed));
@@ -199,7 +205,7 @@ static enum exit_code endorse(const struct cli *cli, const struct signing *signi
     if (count < signing->files.root.threshold && !option_is_set(cli, "out")) {
         note(cli, "The next key holder needs %s beside the request.", out_path);
     }
-    return answer(cli, &review, &job, &verdict, &confirmations, count);
+    return answer(cli, &review, &strict, &job, &verdict, &confirmations, count);
 }
 
 enum exit_code ete_endorse(struct cli *cli)

@@ -4,6 +4,7 @@
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
+#include "cli/perimeter/strict_review.h"
 #include "cli/policy/policy_review.h"
 
 #include "lib/base/text.h"
@@ -198,8 +199,9 @@ static enum exit_code previous_review(const struct cli *cli, const struct signin
 }
 
 static enum exit_code answer(const struct cli *cli, const struct closed_review *review,
-                             const struct signing_job *job, const struct manifest *manifest,
-                             size_t count, struct view changes, struct value *warnings)
+                             const struct strict_review *strict, const struct signing_job *job,
+                             const struct manifest *manifest, size_t count, struct view changes,
+                             struct value *warnings)
 {
     OWN(value) struct value *object = value_object();
     char *text = strndup(changes.size ? (const char *)changes.data : "", changes.size);
@@ -207,6 +209,7 @@ static enum exit_code answer(const struct cli *cli, const struct closed_review *
     ASSERT(text);
     signing_describe(object, review->signing, job, count);
     closed_review_describe(review, object);
+    strict_review_describe(strict, review, object);
     value_set_perimeter(object, "perimeter", &manifest->perimeter_id);
     manifest_describe(object, manifest);
     value_set_string(object, "changes", text);
@@ -228,6 +231,7 @@ enum exit_code ete_sign(struct cli *cli)
     OWN(closed_review)
     struct closed_review review = {.cli = cli, .signing = &signing, .out_path = out_path};
     const struct manifest *before;
+    struct strict_review strict;
     size_t count = 0;
 
     CLI_TRY(manifest_file_load(cli, argument_at(cli, 0), &file));
@@ -279,6 +283,7 @@ enum exit_code ete_sign(struct cli *cli)
         CLI_TRY(previous_review(cli, &signing, previous.manifest, file.manifest->version));
     }
     CLI_TRY(closed_review_run(&review));
+    CLI_TRY(strict_review_run(&review, NULL, &strict));
     if (ledger_highest(bytes_view(&review.ledger), LEDGER_ENDORSEMENT) > file.manifest->epoch) {
         client_alert(&cli->client, "seed-replaced",
                      "you have endorsed a later epoch; if that has begun, sign this manifest only "
@@ -288,7 +293,9 @@ enum exit_code ete_sign(struct cli *cli)
                     file.manifest->epoch));
     CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,
                         &file.manifest->digest));
+    CLI_TRY(strict_review_commit(&strict, &review));
     CLI_TRY(closed_review_commit(&review));
     CLI_TRY(signing_end(cli, &signing, &job, so_far, &count));
-    return answer(cli, &review, &job, file.manifest, count, bytes_view(&changes), TAKE(warnings));
+    return answer(cli, &review, &strict, &job, file.manifest, count, bytes_view(&changes),
+                  TAKE(warnings));
 }

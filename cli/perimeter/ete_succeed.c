@@ -156,6 +156,20 @@ static void removed_keys_show(const struct cli *cli, const struct perimeter_root
     }
 }
 
+/* After such a succession, no manifest could be signed or applied. */
+static enum exit_code strict_threshold_review(const struct cli *cli, const struct signing *signing,
+                                              const Tccp__RootSuccession *message)
+{
+    const struct refusal refusal =
+        refusal_make(REFUSAL_NOT_STRICT, "the new threshold is not a majority of the keys");
+    OWN(bytes) struct bytes ledger = {0};
+
+    CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    return message->threshold <= message->n_keys / 2 && ledger_has_strict_mode(bytes_view(&ledger))
+               ? report_refusal_with(cli, "sign this succession", &refusal, "raise --threshold")
+               : EXIT_DONE;
+}
+
 /* What the document says; STATUS_OK promises that it would be the next succession. */
 static enum exit_code describe(const struct cli *cli, const struct signing *signing,
                                struct view document, struct value *object)
@@ -163,6 +177,7 @@ static enum exit_code describe(const struct cli *cli, const struct signing *sign
     Tccp__RootSuccession *message = (Tccp__RootSuccession *)protobuf_unpack_strict(
         &tccp__root_succession__descriptor, document, SUCCESSION_SIZE_MAX);
     const struct perimeter_root *root = &signing->files.root;
+    enum exit_code exit_code;
     struct value *keys;
 
     if (!message || !view_equal(protobuf_view(message->perimeter_id), digest_view(&root->id)) ||
@@ -190,8 +205,9 @@ static enum exit_code describe(const struct cli *cli, const struct signing *sign
     note(cli, "  threshold %u of %zu (until now %u of %zu)", message->threshold, message->n_keys,
          root->threshold, root->key_count);
     signing_threshold_review(cli, message->threshold, message->n_keys);
+    exit_code = strict_threshold_review(cli, signing, message);
     tccp__root_succession__free_unpacked(message, NULL);
-    return EXIT_DONE;
+    return exit_code;
 }
 
 static enum exit_code rival_review(const struct cli *cli, const struct signing *signing,

@@ -25,6 +25,12 @@ static const struct {
     [LEDGER_PROBE] = {"probe", NULL, REFUSAL_NONE},
     [LEDGER_CONFIRMED] = {"confirmed", NULL, REFUSAL_NONE},
     [LEDGER_SUCCESSION] = {"succession", NULL, REFUSAL_NONE},
+    [LEDGER_STRICT] = {"strict", NULL, REFUSAL_NONE},
+    [LEDGER_LAPSED] = {"lapsed", NULL, REFUSAL_NONE},
+    [LEDGER_PINNED] = {"pinned", NULL, REFUSAL_NONE},
+    [LEDGER_MEMBER] = {"member", NULL, REFUSAL_NONE},
+    [LEDGER_BOOT] = {"boot", NULL, REFUSAL_NONE},
+    [LEDGER_RETIRED] = {"retired", NULL, REFUSAL_NONE},
 };
 
 static struct view ledger_line(struct reader *text)

@@ -28,6 +28,13 @@ enum ledger_kind {
     /* A second one of a number is only warned of. A mistaken succession could otherwise never be
      * corrected, because its number cannot be skipped. */
     LEDGER_SUCCESSION,
+    /* These belong to cli/perimeter/strict_rules.h. */
+    LEDGER_STRICT,  /* a manifest of this epoch that the key has stated to be strict */
+    LEDGER_LAPSED,  /* one for which it has stated the lapse */
+    LEDGER_PINNED,  /* a succession that all images of such a manifest have pinned */
+    LEDGER_MEMBER,  /* a member that may have this epoch's seed */
+    LEDGER_BOOT,    /* a PCR value that members were allowed since the withdrawal of this number */
+    LEDGER_RETIRED, /* a member that has no copy of the seed from before that withdrawal */
 };
 
 /* The text is empty if the key has no ledger yet. */
@@ -40,6 +47,12 @@ bool ledger_has(struct view text, enum ledger_kind kind, uint64_t number,
                 const struct digest *what);
 /* Whether there is an entry of this kind, with any number. */
 bool ledger_has_kind(struct view text, enum ledger_kind kind);
+
+/* Whether the key has ever signed a statement on strict mode. */
+static inline bool ledger_has_strict_mode(struct view text)
+{
+    return ledger_has_kind(text, LEDGER_STRICT) || ledger_has_kind(text, LEDGER_LAPSED);
+}
 
 /* The highest number of this kind, or 0. */
 uint64_t ledger_highest(struct view text, enum ledger_kind kind);

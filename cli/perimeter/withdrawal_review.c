@@ -127,14 +127,16 @@ static enum exit_code end_limit(const struct closed_review *review, uint64_t lim
     return EXIT_DONE;
 }
 
-enum exit_code withdrawal_review(struct closed_review *review, uint64_t endorsed_until_s,
-                                 bool is_from_file, struct endorsement *endorsement)
+enum exit_code withdrawal_review(struct closed_review *review, const struct strict_review *strict,
+                                 uint64_t endorsed_until_s, bool is_from_file,
+                                 struct endorsement *endorsement)
 {
     const uint64_t start_s = now_s() + (is_from_file ? HOLDER_CLOCK_TOLERANCE_S : 0);
     struct refusal refusal = {.code = REFUSAL_NONE};
     const struct cli *cli = review->cli;
     struct applied_documents applied;
     uint64_t limit_s = endorsed_until_s;
+    struct phrase strict_hint;
     const char *hint = "";
 
     if (!review->signs_statement) {
@@ -151,7 +153,13 @@ enum exit_code withdrawal_review(struct closed_review *review, uint64_t endorsed
                      applied.version);
     }
     if (applied_check(review, &applied, &refusal, &hint) == STATUS_OK) {
-        return end_limit(review, start_s + ENDORSEMENT_VALIDITY_MAX_S, is_from_file, endorsement);
+        if (strict->pending.refusal.code == REFUSAL_NONE) {
+            return end_limit(review, start_s + ENDORSEMENT_VALIDITY_MAX_S, is_from_file,
+                             endorsement);
+        }
+        refusal = strict->pending.refusal;
+        strict_hint = phrase_of("%s" HINT_OVERRIDE, strict->pending.hint);
+        hint = strict_hint.text;
     }
     /* A succession can only be applied with an endorsement that lasts as long as the last one.
      * One that lasts exactly as long gives the operator no more time. */

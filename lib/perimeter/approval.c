@@ -30,10 +30,11 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
     Tccp__Approval *approval = (Tccp__Approval *)protobuf_unpack_within(
         &tccp__approval__descriptor, bytes, APPROVAL_SIZE_MAX, bytes.size + OVERHEAD_SIZE_MAX);
 
-    if (approval && approval->format > APPROVAL_FORMAT && *approval->variant) {
+    if (approval && approval->format > APPROVAL_FORMAT_STRICT && *approval->variant) {
         return STATUS_UNSUPPORTED;
     }
-    if (!approval || approval->format != APPROVAL_FORMAT ||
+    if (!approval || approval->format < APPROVAL_FORMAT ||
+        (approval->proposes_strict && approval->proposes_lapse) ||
         (approval->manifest.len > 0) == (approval->request.len > 0) ||
         approval->n_member_versions == 0 || approval->n_policies > APPROVAL_LIST_MAX ||
         approval->n_event_logs > APPROVAL_LIST_MAX ||
@@ -47,13 +48,22 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
     return STATUS_OK;
 }
 
-size_t approval_signature_count(const Tccp__Approval *approval)
+static size_t signatures_count(ProtobufCBinaryData bytes)
 {
     Tccp__SignedDocument *document = (Tccp__SignedDocument *)protobuf_unpack(
-        &tccp__signed_document__descriptor, protobuf_view(approval->signed_document),
-        APPROVAL_SIZE_MAX);
+        &tccp__signed_document__descriptor, protobuf_view(bytes), APPROVAL_SIZE_MAX);
     const size_t count = document ? document->n_signatures : 0;
 
     tccp__signed_document__free_unpacked(document, NULL);
     return count;
+}
+
+size_t approval_signature_count(const Tccp__Approval *approval)
+{
+    return signatures_count(approval->signed_document);
+}
+
+size_t approval_strict_signature_count(const Tccp__Approval *approval)
+{
+    return signatures_count(approval->signed_strict);
 }

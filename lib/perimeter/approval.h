@@ -12,7 +12,8 @@
 
 #include "proto/approval.pb-c.h"
 
-enum { APPROVAL_FORMAT = 1, APPROVAL_SIZE_MAX = 1 << 30, APPROVAL_LIST_MAX = 10 };
+enum { APPROVAL_FORMAT = 1, APPROVAL_FORMAT_STRICT = 2 };
+enum { APPROVAL_SIZE_MAX = 1 << 30, APPROVAL_LIST_MAX = 10 };
 
 static inline void approval_cleanup(Tccp__Approval **approval)
 {
@@ -27,5 +28,6 @@ bool approval_word_is_valid(const char *word);
 
 /* The signatures are only counted. The command that uses the document verifies them. */
 size_t approval_signature_count(const Tccp__Approval *approval);
+size_t approval_strict_signature_count(const Tccp__Approval *approval);
 
 #endif

@@ -231,7 +231,7 @@ LONG_TESTS += %D%/recovery/lost_epochs_closed.bats
 # Retired root keys sign a rival chain of successions.
 TESTS += %D%/keys/hardware_tokens.bats %D%/keys/successions.bats
 # Key holders verify the TPMs of closed members.
-TESTS += %D%/keys/custody.bats %D%/keys/withdrawal.bats
+TESTS += %D%/keys/custody.bats %D%/keys/withdrawal.bats %D%/keys/strict_holders.bats
 LONG_TESTS += %D%/keys/custody_upgrade.bats
 check_PROGRAMS += tests/support/tools/request_mix
 tests_support_tools_request_mix_LDADD = $(LINK_ATTESTER)

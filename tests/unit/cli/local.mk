@@ -15,6 +15,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_request \
 	tests/unit/cli/test_session \
 	tests/unit/cli/test_size_text \
+	tests/unit/cli/test_strict_rules \
 	tests/unit/cli/test_table \
 	tests/unit/cli/test_user_data \
 	tests/unit/cli/test_value \
@@ -66,6 +67,7 @@ tests_unit_cli_test_library_index_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_apply_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_queries_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_hints_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_strict_rules_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 
