@@ -175,6 +175,8 @@ cli_libcli_a_SOURCES = \
 	%D%/site/site_hosts.c %D%/site/site_hosts.h \
 	%D%/site/site_policy.c %D%/site/site_policy.h %D%/site/site_rotation.c %D%/site/site_rotation.h \
 	%D%/site/site_check.c %D%/site/site_check.h \
+	%D%/site/site_init.c %D%/site/site_init.h \
+	%D%/site/site_strict.c %D%/site/site_strict.h \
 	%D%/site/site_step.c %D%/site/site_step.h \
 	%D%/ssh/ssh_host.c %D%/ssh/ssh_host.h \
 	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \

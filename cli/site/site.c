@@ -6,6 +6,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/words.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -242,6 +243,7 @@ static enum exit_code root_prepare(struct site *site)
         note(site->cli, "Created " SITE_ROOT ". Each key holder needs it beside their key.");
     }
     CLI_TRY(root_files_load(site->cli, SITE_ROOT, &root));
+    site->root = root.root;
     site->perimeter_id = root.root.id;
     perimeter_id_print(&root.root.id, site->perimeter);
     return root_compare(site, &root);
@@ -276,6 +278,7 @@ enum exit_code site_images_prepare(const struct site *site)
     const char *version = site_string(site, "version");
     const struct phrase record = phrase_of("build-%s", version);
     OWN(site_step) struct site_step step = {0};
+    OWN(writer) struct writer quoted = writer_new(CONFIG_FILE_SIZE_MAX);
     struct phrase options = phrase_of("--variant %s", site_string(site, "variant"));
 
     site_step_add(&step,
@@ -289,7 +292,10 @@ enum exit_code site_images_prepare(const struct site *site)
 
         site_step_add(&step, "%s", option);
         options = phrase_of("%s %s", options.text, option);
+        shell_word_write(&quoted, option);
     }
+    writer_u8(&quoted, '\0');
+    CLI_TRY(cli_check(site->cli, "read build-options", quoted.status));
     if (*site_recall(record.text).text &&
         strcmp(site_recall(record.text).text, options.text) != 0) {
         return report(site->cli, EXIT_FAILED, "give the changed images a new `version`",
@@ -313,8 +319,9 @@ enum exit_code site_images_prepare(const struct site *site)
     CLI_TRY(site_remember(site, BUILT_FOR, site->perimeter));
     note(site->cli,
          "The key holders build them too, from the same sources:\n  appliance/build --perimeter %s "
-         "--version %s %s --out images/%s",
-         site->perimeter, version, options.text, version);
+         "--version %s --variant %s%s --out images/%s",
+         site->perimeter, version, site_string(site, "variant"), (const char *)quoted.data,
+         version);
     /* Nodes keep their first epoch, because their volumes outlive a rotation. */
     if (site_epoch(site) > 1) {
         const struct phrase epoch = phrase_of("%" PRIu64, site_epoch(site));

@@ -29,6 +29,8 @@ struct site {
     struct secret passphrase;
     struct private_key *key; /* The operator's. */
     struct digest perimeter_id;
+    struct perimeter_root
+        root; /* It has the successions of ete/ or of the bundle, if those are more. */
     char perimeter[PERIMETER_ID_TEXT_SIZE];
     /* What the site waits for, as a stable code and as a sentence. The code is NULL otherwise. */
     const char *waits_for;

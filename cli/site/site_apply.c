@@ -1,9 +1,9 @@
 /* `tccpctl site apply`: takes a site as far as it can, and says what it then waits for. */
-#include "cli/common/documents.h"
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/site/site_approval.h"
 #include "cli/site/site_check.h"
+#include "cli/site/site_init.h"
 #include "cli/site/site_rotation.h"
 
 #include "lib/base/descriptor.h"
@@ -20,6 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+
+#define APPROVED_MODELS "approved-models"
 
 enum {
     DAY_S = 86400,
@@ -62,33 +64,59 @@ static bool asks_for_next_epoch(const struct site_pass *pass)
            pass->bundle->manifest->epoch < site_epoch(pass->site);
 }
 
-static enum exit_code perimeter_read(struct site_pass *pass)
+/* Leaves *ret_bundle NULL if no manifest is signed yet. */
+static enum exit_code bundle_read_saved(struct site *site, struct bundle **ret_bundle)
 {
-    const struct site *site = pass->site;
     const struct bundle_expectation expectation = {.perimeter_id = site->perimeter_id,
                                                    .now_s = now_s(),
                                                    .tolerate_expired_manifest = true,
                                                    .tolerate_no_endorsement = true};
-    OWN(root_files) struct root_files root = {.succession_count = 0};
     struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(bytes) struct bytes bytes = {0};
     enum status status;
+
+    if (!file_exists(SITE_BUNDLE)) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(file_load(&site->cli->client, SITE_BUNDLE, BUNDLE_SIZE_MAX, &bytes));
+    status = bundle_check(bytes_view(&bytes), &expectation, ret_bundle, &refusal);
+    CLI_TRY(cli_check_either(site->cli, "read " SITE_BUNDLE, status, &refusal));
+    if ((*ret_bundle)->root.succession > site->root.succession) {
+        site->root = (*ret_bundle)->root;
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code perimeter_fetch(const struct site *site)
+{
+    OWN(site_step) struct site_step step = {0};
+    OWN(bytes) struct bytes shown = {0};
+
+    site_step_add(&step,
+                  "perimeter show --allow-expired --output yaml --out " SITE_BUNDLE SITE_PATIENTLY);
+    CLI_TRY(site_run_step(site, &step, "state/shown", false));
+    CLI_TRY(file_load(&site->cli->client, "state/shown", APPROVAL_SIZE_MAX, &shown));
+    return site_strict_remember(site, bytes_view(&shown));
+}
+
+static enum exit_code perimeter_read(struct site_pass *pass)
+{
+    struct site *site = pass->site;
 
     pass->is_founded = *site_recall("founded").text;
     if (pass->is_founded && !site_rotation_is_under_way()) {
         /* A corrected setting may be what the coordinator needs in order to answer. */
         CLI_TRY(site_hosts_configure(site, pass->hosts));
-        CLI_TRY(site_run(site, "perimeter show --allow-expired --out " SITE_BUNDLE SITE_PATIENTLY));
+        CLI_TRY(perimeter_fetch(site));
     }
-    if (!file_exists(SITE_BUNDLE)) {
-        CLI_TRY(root_files_load(site->cli, SITE_ROOT, &root));
-        pass->threshold = root.root.threshold;
+    CLI_TRY(bundle_read_saved(site, &pass->bundle));
+    if (!pass->bundle) {
+        pass->threshold = site->root.threshold;
         return EXIT_DONE;
     }
-    CLI_TRY(file_load(&site->cli->client, SITE_BUNDLE, BUNDLE_SIZE_MAX, &bytes));
-    status = bundle_check(bytes_view(&bytes), &expectation, &pass->bundle, &refusal);
-    CLI_TRY(cli_check_either(site->cli, "read " SITE_BUNDLE, status, &refusal));
     pass->threshold = pass->bundle->root.threshold;
+    CLI_TRY(site_strict_check_file(site));
+    CLI_TRY(site_strict_check_perimeter(site, pass->bundle->manifest));
     if (pass->bundle->manifest->epoch > site_epoch(site)) {
         return report(site->cli, EXIT_FAILED,
                       "set members-epoch in the site file; if you have rotated with single "
@@ -206,14 +234,60 @@ static enum exit_code changes_show(const struct site_pass *pass, const struct ma
     if (in_force) {
         CLI_TRY(cli_check(pass->site->cli, "compare the manifests",
                           manifest_diff(in_force, next, &changes)));
-        note(pass->site->cli, "The next manifest has these changes:\n%.*s", (int)changes.size,
-             (const char *)changes.data);
+        note(pass->site->cli, "The next manifest has these changes:");
+        note_lines(pass->site->cli, bytes_view(&changes));
     }
     return EXIT_DONE;
 }
 
+static enum exit_code models_remember(const struct site_pass *pass)
+{
+    struct phrase models = {""};
+
+    for (size_t i = 0; i < pass->policy.all_models.count; i++) {
+        models = phrase_of("%s %s", models.text, pass->policy.all_models.items[i]);
+    }
+    return site_remember(pass->site, APPROVED_MODELS, models.text);
+}
+
+/* Key holders refuse a TPM, a CA or a firmware that they have not put into their inventories. */
+static void inventory_needs_show(const struct site_pass *pass, const struct manifest *in_force,
+                                 const struct manifest *next)
+{
+    const struct phrase approved = site_recall(APPROVED_MODELS);
+    struct phrase names = {""};
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+        const char *name = host->section->name;
+        const bool is_listed = in_force && (manifest_member_by_name(in_force, name) ||
+                                            manifest_node_by_name(in_force, name));
+
+        if (*host->version &&
+            (!is_listed || (*approved.text && !strstr(approved.text, host->model)))) {
+            names = phrase_of("%.600s%s%s", names.text, *names.text ? ", " : "", name);
+        }
+    }
+    if (!in_force || next->ca_count > in_force->ca_count) {
+        note(pass->site->cli, "Each key holder gets the TPMs' CA certificates from their "
+                              "manufacturer, and adds them with `tccpctl ete inventory`.");
+    }
+    if (*names.text) {
+        note(
+            pass->site->cli,
+            "These hosts have a new TPM or firmware: %s. Let the key holders witness `tccpctl host "
+            "evidence NAME DIR` for each, and add those directories with `tccpctl ete inventory`.",
+            names.text);
+    }
+}
+
 static enum exit_code manifest_settle(struct site_pass *pass)
 {
+    const enum strict_mode proposal = site_strict_proposal(
+        pass->site, &pass->policy,
+        pass->is_founded && !asks_for_next_epoch(pass) ? SITE_OCCASION_OTHER
+                                                       : SITE_OCCASION_NEW_EPOCH);
+    const bool begins_lapse = proposal == STRICT_LAPSED && site_strict_in_force() == STRICT_ON;
     const struct manifest *in_force = pass->bundle ? pass->bundle->manifest : NULL;
     OWN(manifest) struct manifest *manifest = NULL;
     struct manifest next = *pass->policy.draft;
@@ -222,14 +296,14 @@ static enum exit_code manifest_settle(struct site_pass *pass)
     next.version = site_approval_next_version(in_force);
     CLI_TRY(pending_manifest_read(pass, in_force, &manifest));
     /* A key that has signed an abandoned version renews nothing until a later one is in force. */
-    if (!manifest && in_force && next.version == in_force->version + 1) {
+    if (!manifest && in_force && !begins_lapse && next.version == in_force->version + 1) {
         CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
         if (matches) {
             /* A coordinator that was recovered from a backup lacks the sets of later manifests. */
             return pass->is_founded ? site_policy_upload(pass->site, &pass->policy) : EXIT_DONE;
         }
     }
-    if (manifest) {
+    if (manifest && site_approval_proposal(pass->pending) == proposal) {
         CLI_TRY(manifest_matches(pass, in_force, manifest, &matches));
     }
     if (!matches) {
@@ -240,10 +314,12 @@ static enum exit_code manifest_settle(struct site_pass *pass)
         manifest = NULL;
         CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, &next, &manifest));
         CLI_TRY(changes_show(pass, in_force, manifest));
+        inventory_needs_show(pass, in_force, manifest);
         CLI_TRY(site_approval_ask_manifest(pass->site, &pass->policy, manifest,
-                                           pass->is_founded ? in_force : NULL));
+                                           pass->is_founded ? in_force : NULL, proposal));
     }
     CLI_TRY(site_approval_await(pass->site, pass->threshold));
+    CLI_TRY(models_remember(pass));
     return manifest_install(pass, manifest->version);
 }
 
@@ -283,7 +359,9 @@ static enum exit_code found(struct site_pass *pass)
         CLI_TRY(site_run(site,
                          "cluster bootstrap --addr relay:%s --out state/request" SITE_PATIENTLY,
                          founder->section->name));
-        CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, NULL, false));
+        CLI_TRY(site_approval_ask_endorsement(
+            site, &pass->policy, &requests, NULL, false,
+            site_strict_proposal(site, &pass->policy, SITE_OCCASION_NEW_EPOCH)));
     }
     CLI_TRY(site_approval_await(site, pass->threshold));
     note(site->cli, "Founding the coordinator.");
@@ -295,6 +373,10 @@ static enum exit_code found(struct site_pass *pass)
     CLI_TRY(site_run(site, "user enroll" SITE_PATIENTLY));
     CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED ".closed --yes" SITE_PATIENTLY));
     CLI_TRY(site_policy_upload(site, &pass->policy));
+    if (file_exists(SITE_SIGNED STRICT_SUFFIX)) {
+        CLI_TRY(site_run(site, "perimeter apply --strict " SITE_SIGNED STRICT_SUFFIX
+                               " --yes" SITE_PATIENTLY));
+    }
     CLI_TRY(site_remember(site, "founded", "yes"));
     site_approval_discard();
     return changed(pass);
@@ -326,6 +408,7 @@ static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
     struct site *site = pass->site;
     const char *backup = site_string(site, "backup");
     OWN(site_step) struct site_step requests = {0};
+    enum site_occasion occasion;
 
     CLI_TRY(reseals_await(pass));
     for (size_t i = 0; i < pass->hosts->count; i++) {
@@ -346,7 +429,10 @@ static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
         CLI_TRY(site_run(site, "cluster backup %s" SITE_PATIENTLY, backup));
     }
     CLI_TRY(site_remember(site, "renewing", endorsement_end(pass).text));
-    CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true));
+    occasion = requests.count == pass->bundle->manifest->member_count ? SITE_OCCASION_RENEWAL
+                                                                      : SITE_OCCASION_OTHER;
+    CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true,
+                                          site_strict_proposal(site, &pass->policy, occasion)));
     return site_remember(site, "challenge", challenge);
 }
 
@@ -487,7 +573,27 @@ static enum exit_code leftovers_await(struct site_pass *pass)
                         pass->hosts->items[i].section->name);
         }
     }
+    if (site_wants_strict(pass->site) && site_strict_in_force() == STRICT_OFF) {
+        return site_wait(pass->site, "challenge",
+                         "strict mode begins with a renewal of the endorsement; have a key holder "
+                         "run `tccpctl ete challenge`, and give the result as --challenge");
+    }
+    if (site_strict_in_force() == STRICT_LAPSED) {
+        client_warn(&pass->site->cli->client, "strict-lapsed",
+                    "strict mode has lapsed; to restore it, set `strict = true`, and raise "
+                    "`members-epoch` and `version`");
+    }
     return EXIT_DONE;
+}
+
+/* An update can take days if a VM cannot move, and must not let the endorsement expire. In strict
+ * mode, however, key holders extend the endorsement only for images that pin the last succession.
+ */
+static bool must_renew_first(const struct site_pass *pass)
+{
+    return pass->bundle->endorsement.not_after_s <= now_s() + ENDORSEMENT_URGENT_S &&
+           (site_strict_in_force() != STRICT_ON ||
+            site_strict_images_are_fit(pass->site, &pass->policy));
 }
 
 static enum exit_code maintain(struct site_pass *pass)
@@ -499,14 +605,18 @@ static enum exit_code maintain(struct site_pass *pass)
         site_approval_discard();
         return changed(pass);
     }
+    /* The key holders may have refused a strict renewal, which must not block the way out. */
+    if (is_renewing && pass->pending->proposes_strict && !site_wants_strict(pass->site)) {
+        CLI_TRY(site_remember(pass->site, "challenge", ""));
+        site_approval_discard();
+        return changed(pass);
+    }
     CLI_TRY(site_hosts_configure(pass->site, pass->hosts));
     CLI_TRY(tenants_add(pass->site));
     if (!is_renewing) {
         CLI_TRY(manifest_settle(pass));
     }
-    /* An update can take days if a VM cannot move, and must not let the endorsement expire. */
-    if (!pass->has_changed && !is_renewing &&
-        (pass->bundle->endorsement.not_after_s > now_s() + ENDORSEMENT_URGENT_S)) {
+    if (!pass->has_changed && !is_renewing && !must_renew_first(pass)) {
         CLI_TRY(hosts_update(pass));
     }
     if (!pass->has_changed) {
@@ -523,6 +633,13 @@ static enum exit_code rotate(struct site_pass *pass)
     CLI_TRY(site_policy_make(pass->site, pass->hosts, &pass->policy));
     CLI_TRY(site_approval_pending(pass->site, &pass->pending));
     if (asks_for_next_epoch(pass)) {
+        if (site_strict_proposal(pass->site, &pass->policy, SITE_OCCASION_NEW_EPOCH) == STRICT_ON &&
+            !site_strict_images_are_fit(pass->site, &pass->policy)) {
+            return report(
+                pass->site->cli, EXIT_FAILED,
+                "set members-epoch back, and update the hosts with another `version` first",
+                "a strict epoch begins only when all images pin the latest succession");
+        }
         return manifest_settle(pass);
     }
     CLI_TRY(site_rotation_continue(pass->site, pass->hosts, &pass->policy, pass->pending,
@@ -637,7 +754,10 @@ static enum exit_code context_write(const struct site *site)
             separator = ", ";
         }
     }
-    writer_format(&text, "}\n");
+    writer_format(&text, "}\nneeds-host-profile = true\n");
+    if (site_strict_in_force() == STRICT_ON) {
+        writer_format(&text, "needs-strict = true\n");
+    }
     CLI_TRY(cli_check(site->cli, "write client.conf", text.status));
     return file_store(&site->cli->client, "client.conf", 0644, (struct view){text.data, text.size});
 }
@@ -685,11 +805,9 @@ static enum exit_code environment_write(const struct site *site)
 
 static enum exit_code outcome_show(const struct site *site)
 {
-    static const struct column columns[] = {{"SITE", "name", 0},
-                                            {"PERIMETER", "perimeter", 0},
-                                            {"VERSION", "version", 0},
-                                            {"WAITS FOR", "waits_for", 0},
-                                            {NULL, NULL, 0}};
+    static const struct column columns[] = {
+        {"SITE", "name", 0},     {"PERIMETER", "perimeter", 0}, {"VERSION", "version", 0},
+        {"STRICT", "strict", 0}, {"WAITS FOR", "waits_for", 0}, {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
 
     if (!site->waits_for) {
@@ -699,6 +817,7 @@ static enum exit_code outcome_show(const struct site *site)
     value_set_string(object, "name", site_string(site, "name"));
     value_set_string(object, "perimeter", site->perimeter);
     value_set_string(object, "version", site_string(site, "version"));
+    value_set_string(object, "strict", strict_mode_name(site_strict_in_force()));
     value_set_string(object, "waits_for", site->waits_for);
     value_set_string(object, "text", site->waits_for ? site->waiting.text : NULL);
     CLI_TRY(output_object(site->cli, object, columns));
@@ -713,6 +832,7 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     const char *passphrase = option_value(cli, "passphrase-file");
     char directory[PATH_MAX], passphrase_path[PATH_MAX];
     uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
+    OWN(bundle) struct bundle *bundle = NULL;
     OWN(fd) int lock = -1;
     struct view challenge;
 
@@ -731,13 +851,18 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
         return report(cli, EXIT_FAILED, "wait for it, or interrupt it",
                       "another `tccpctl site apply` is working on this site");
     }
+    CLI_TRY(site_strict_check_file(site));
     CLI_TRY(site_prepare(site, passphrase));
     CLI_TRY(site_check(site));
+    CLI_TRY(bundle_read_saved(site, &bundle));
+    CLI_TRY(site_strict_check_perimeter(site, bundle ? bundle->manifest : NULL));
     CLI_TRY(context_write(site));
     CLI_TRY(environment_write(site));
     CLI_TRY(site_images_prepare(site));
+    CLI_TRY(site_strict_check_image(site));
     site_hosts_list(site, hosts);
     CLI_TRY(passes_run(site, hosts));
+    CLI_TRY(context_write(site));
     return outcome_show(site);
 }
 
@@ -763,6 +888,13 @@ OPTIONS(apply_options) = {
 };
 
 const struct cli_command site_commands[] = {
+    {"site", "init", "[FILE]", 0, 1, "write a site file to fill in",
+     "The command writes the description of a strict site to FILE, which is site.conf by default. "
+     "Put it in a directory of its own, replace each <...>, and then run `site apply`. An existing "
+     "file is never overwritten.\n"
+     "Example:\n"
+     "  tccpctl site init example/site.conf",
+     NULL, site_init_run},
     {"site", "apply", "FILE", 1, 1, "install or update a site of closed hosts",
      "FILE describes the hosts, networks and image store; see tccp-site.conf(5). The command "
      "builds the images, makes the drive images, founds the coordinator, and later updates the "
@@ -771,6 +903,8 @@ const struct cli_command site_commands[] = {
      "With -o json, \"waits_for\" is drives, hosts, key-holders, challenge or null. Repeat the "
      "command at any time, also after an interruption. With --wait, it keeps running until "
      "everything is done. With --verbose, it shows each command that it runs.\n"
+     "With `strict = true` in FILE, a new site is strict from its founding, and a running one from "
+     "its next renewal. The key \"strict\" is then yes, and otherwise no or lapsed.\n"
      "For each signature, it writes the file `approval`. The key holders sign that with `ete "
      "approve`, and you put it back in the same place.\n"
      "Example:\n"

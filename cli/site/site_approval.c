@@ -15,7 +15,7 @@
 /* The contents of the files in an approval that is being packed. */
 struct approval_parts {
     size_t count;
-    struct bytes contents[3 * APPROVAL_LIST_MAX + 4];
+    struct bytes contents[3 * APPROVAL_LIST_MAX + 5];
     ProtobufCBinaryData policies[APPROVAL_LIST_MAX], logs[APPROVAL_LIST_MAX],
         confirmations[APPROVAL_LIST_MAX];
     struct word_set member_versions, node_versions; /* Their texts are borrowed. */
@@ -40,15 +40,17 @@ static enum exit_code part_load(const struct site *site, struct approval_parts *
 }
 
 static enum exit_code issue(const struct site *site, const struct site_policy *policy,
-                            bool has_statement, struct approval_parts *parts,
-                            Tccp__Approval *approval)
+                            bool has_statement, enum strict_mode proposal,
+                            struct approval_parts *parts, Tccp__Approval *approval)
 {
     struct word_set *members = &parts->member_versions, *nodes = &parts->node_versions;
     OWN(bytes) struct bytes packed = {0};
 
     *members = policy->versions[IMAGE_MEMBER];
     *nodes = policy->versions[IMAGE_NODE];
-    approval->format = APPROVAL_FORMAT;
+    approval->format = proposal == STRICT_OFF ? APPROVAL_FORMAT : APPROVAL_FORMAT_STRICT;
+    approval->proposes_strict = proposal == STRICT_ON;
+    approval->proposes_lapse = proposal == STRICT_LAPSED;
     approval->variant = protobuf_string(site_string(site, "variant"));
     approval->member_versions = members->items;
     approval->n_member_versions = members->count;
@@ -70,10 +72,23 @@ static enum exit_code issue(const struct site *site, const struct site_policy *p
         CLI_TRY(site_run(site, "perimeter show --allow-expired --closed " STATEMENT " --wait"));
         CLI_TRY(part_load(site, parts, STATEMENT, &approval->closed));
     }
+    if (has_statement && site_strict_in_force() != STRICT_OFF) {
+        CLI_TRY(site_run(site, "perimeter show --allow-expired --strict " STATEMENT STRICT_SUFFIX
+                               " --wait"));
+        CLI_TRY(part_load(site, parts, STATEMENT STRICT_SUFFIX, &approval->strict));
+    }
     CLI_TRY(cli_check(site->cli, "pack the approval",
                       protobuf_pack(&approval->base, APPROVAL_SIZE_MAX, &packed)));
     site_approval_discard();
     return file_store(&site->cli->client, PENDING, 0644, bytes_view(&packed));
+}
+
+enum strict_mode site_approval_proposal(const Tccp__Approval *approval)
+{
+    if (approval->proposes_lapse) {
+        return STRICT_LAPSED;
+    }
+    return approval->proposes_strict ? STRICT_ON : STRICT_OFF;
 }
 
 uint64_t site_approval_next_version(const struct manifest *in_force)
@@ -85,7 +100,8 @@ uint64_t site_approval_next_version(const struct manifest *in_force)
 
 enum exit_code site_approval_ask_manifest(const struct site *site, const struct site_policy *policy,
                                           const struct manifest *manifest,
-                                          const struct manifest *in_force)
+                                          const struct manifest *in_force,
+                                          enum strict_mode proposal)
 {
     OWN(approval_parts) struct approval_parts parts = {0};
     Tccp__Approval approval = TCCP__APPROVAL__INIT;
@@ -98,13 +114,14 @@ enum exit_code site_approval_ask_manifest(const struct site *site, const struct 
     if (in_force) {
         CLI_TRY(part_load(site, &parts, SITE_BUNDLE, &approval.bundle));
     }
-    return issue(site, policy, in_force && in_force->epoch == manifest->epoch, &parts, &approval);
+    return issue(site, policy, in_force && in_force->epoch == manifest->epoch, proposal, &parts,
+                 &approval);
 }
 
 enum exit_code site_approval_ask_endorsement(const struct site *site,
                                              const struct site_policy *policy,
                                              const struct site_step *requests, const char *backup,
-                                             bool is_renewal)
+                                             bool is_renewal, enum strict_mode proposal)
 {
     OWN(approval_parts) struct approval_parts parts = {0};
     Tccp__Approval approval = TCCP__APPROVAL__INIT;
@@ -119,7 +136,7 @@ enum exit_code site_approval_ask_endorsement(const struct site *site,
         CLI_TRY(part_load(site, &parts, backup, &approval.backup));
     }
     CLI_TRY(part_load(site, &parts, SITE_BUNDLE, &approval.bundle));
-    return issue(site, policy, is_renewal, &parts, &approval);
+    return issue(site, policy, is_renewal, proposal, &parts, &approval);
 }
 
 enum exit_code site_approval_pending(const struct site *site, Tccp__Approval **ret_approval)
@@ -155,7 +172,8 @@ enum exit_code site_approval_await(struct site *site, size_t threshold)
     }
     if (approval_parse(bytes_view(&content), &returned) != STATUS_OK ||
         !view_equal(protobuf_view(returned->manifest), protobuf_view(pending->manifest)) ||
-        !view_equal(protobuf_view(returned->request), protobuf_view(pending->request))) {
+        !view_equal(protobuf_view(returned->request), protobuf_view(pending->request)) ||
+        site_approval_proposal(returned) != site_approval_proposal(pending)) {
         return site_wait(site, "key-holders",
                          "the file `" TRAVELLING "` is incomplete or from an earlier step; put the "
                          "right one there, or remove it to get a fresh copy");
@@ -173,6 +191,12 @@ enum exit_code site_approval_await(struct site *site, size_t threshold)
     if (returned->signed_closed.len > 0) {
         CLI_TRY(file_store(client, SITE_SIGNED ".closed", 0644,
                            protobuf_view(returned->signed_closed)));
+    }
+    /* A key that has signed an abandoned proposal adds this statement unasked, and may be alone. */
+    (void)unlink(SITE_SIGNED STRICT_SUFFIX);
+    if (approval_strict_signature_count(returned) >= threshold) {
+        CLI_TRY(file_store(client, SITE_SIGNED STRICT_SUFFIX, 0644,
+                           protobuf_view(returned->signed_strict)));
     }
     return file_store(client, SITE_SIGNED, 0644, protobuf_view(returned->signed_document));
 }

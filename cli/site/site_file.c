@@ -21,6 +21,7 @@ static const struct config_key site_keys[] = {
     {"name", CONFIG_STRING, .is_required = true},
     {"key-holders", CONFIG_STRINGS, .is_required = true},
     {"threshold", CONFIG_NUMBER, .number_min = 1, .number_max = 64},
+    {"strict", .type = CONFIG_FLAG},
     {"manufacturer-cas", CONFIG_STRINGS, .is_required = true},
     {"identity", CONFIG_STRING, .default_string = "operator.key"},
     {"operators", .type = CONFIG_STRINGS},
@@ -172,11 +173,19 @@ static enum exit_code keys_check(const struct cli *cli, const char *path,
                       : report(cli, EXIT_FAILED, HINT, "%s has no section [member NAME]", path);
 }
 
+/* `site init` writes "<...>" for each value that is left to fill in. */
+static bool has_placeholder(const char *line)
+{
+    const char *mark = line + strcspn(line, "#<");
+
+    return *mark == '<' && strchr(mark, '>');
+}
+
 enum exit_code site_file_load(const struct cli *cli, const char *path, struct site_file *ret_site)
 {
     OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
     OWN(bytes) struct bytes content = {0};
-    unsigned number = 0;
+    unsigned number = 0, unfilled_count = 0, first_unfilled = 0;
 
     CLI_TRY(file_load_text(&cli->client, path, CONFIG_FILE_SIZE_MAX, &content));
     for (struct reader reader = reader_of(bytes_view(&content)); reader.left > 0;) {
@@ -186,6 +195,9 @@ enum exit_code site_file_load(const struct cli *cli, const char *path, struct si
         const struct phrase start = phrase_of("%.*s", (int)line.size, (const char *)line.data);
 
         number++;
+        if (has_placeholder(start.text) && unfilled_count++ == 0) {
+            first_unfilled = number;
+        }
         if (start.text[strspn(start.text, " \t")] == '[') {
             CLI_TRY(section_end(cli, path, number, &text, ret_site));
             CLI_TRY(section_begin(cli, path, number, start.text, ret_site));
@@ -194,6 +206,12 @@ enum exit_code site_file_load(const struct cli *cli, const char *path, struct si
         }
     }
     CLI_TRY(section_end(cli, path, 0, &text, ret_site));
+    /* A file of release 0.4 has no `strict`, and may have such a value on purpose. */
+    if (unfilled_count > 0 && config_has(ret_site->keys, "strict")) {
+        return report(cli, EXIT_FAILED, "replace each <...>, or remove a line that you do not need",
+                      "%s:%u: this line is still to be filled in (%u in all)", path, first_unfilled,
+                      unfilled_count);
+    }
     return keys_check(cli, path, ret_site);
 }
 

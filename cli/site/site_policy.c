@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NODE_POLICY "compute"
 #define MEMBER_POLICY "coordinator"
 
 enum { API_PORT = 7440, RAFT_PORT = 7441 };
@@ -110,7 +109,7 @@ static enum exit_code node_policies_make(const struct site *site, struct site_po
 
         site_step_add(&step,
                       "policy predict --image images/%s/node.efi --root images/%s/node.root --like "
-                      "state/models/%s --name " NODE_POLICY,
+                      "state/models/%s --name " SITE_NODE_POLICY,
                       version, version, models->items[i % models->count]);
         CLI_TRY(policy_predict(site, &step, &path));
         CLI_TRY(word_add(site, &policy->node_policies, path.text));
@@ -249,7 +248,7 @@ static void nodes_merge(manifest_message *next, manifest_message *old)
 
             next->nodes[i] = old->nodes[k];
             old->nodes[k] = drafted;
-        } else if (strcmp(old->nodes[k]->policy, NODE_POLICY) != 0) {
+        } else if (strcmp(old->nodes[k]->policy, SITE_NODE_POLICY) != 0) {
             ENTRY_MOVE(next, old, nodes, k);
         }
     }
@@ -258,7 +257,7 @@ static void nodes_merge(manifest_message *next, manifest_message *old)
 static void others_keep(manifest_message *next, manifest_message *old)
 {
     for (size_t k = old->n_policies; k-- > 0;) {
-        if (strcmp(old->policies[k]->name, NODE_POLICY) != 0 &&
+        if (strcmp(old->policies[k]->name, SITE_NODE_POLICY) != 0 &&
             strcmp(old->policies[k]->name, MEMBER_POLICY) != 0) {
             ENTRY_MOVE(next, old, policies, k);
         }

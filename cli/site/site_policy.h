@@ -7,6 +7,8 @@
 #include "lib/perimeter/approval.h"
 #include "lib/perimeter/manifest.h"
 
+#define SITE_NODE_POLICY "compute"
+
 /* Each text once, in sorted order. */
 struct word_set {
     size_t count;

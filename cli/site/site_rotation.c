@@ -137,7 +137,9 @@ enum exit_code site_rotation_continue(struct site *site, const struct site_hosts
                          "cluster rotate " NEXT_MANIFEST
                          " --to relay:%s --out state/request" SITE_PATIENTLY,
                          name.text));
-        CLI_TRY(site_approval_ask_endorsement(site, policy, &requests, NULL, false));
+        CLI_TRY(site_approval_ask_endorsement(
+            site, policy, &requests, NULL, false,
+            site_strict_proposal(site, policy, SITE_OCCASION_NEW_EPOCH)));
     }
     CLI_TRY(site_approval_await(site, threshold));
     CLI_TRY(policies_upload(site, policy));

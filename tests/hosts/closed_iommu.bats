@@ -23,7 +23,8 @@ agent_stays_off() {
 }
 
 @test "the key holders found a site with ete approve" {
-    site_describe '/^\[member tc[23]\]/,+1d'
+    # Without strict mode, the hosts need no time server.
+    site_describe '/^\[member tc[23]\]/,+1d; /^strict/d; /^build-options/d'
     run -2 tccpctl site apply site.conf
     cp ete/perimeter.root .
     # One host boots at a time, so that the other tests keep a core.
@@ -31,6 +32,7 @@ agent_stays_off() {
     closed_await n1 'diagnosis code='
     drive_boot tc1
     apply_begin '3. Apply it'
+    holders_witness tc1 n1
     holders_sign '4. Sign'
     holders_sign '4. Sign'
     cat operator.env >>"$perimeter/settings"

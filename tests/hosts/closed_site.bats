@@ -13,7 +13,7 @@ setup_file() {
 # commands_under HEADING: the number of commands in that section of the page.
 commands_under() {
     awk -v heading="$1" '/^##+ / { is_wanted = substr($0, length($1) + 2) == heading }
-        is_wanted && /^tccpctl / { count++ } END { print count }' "$page"
+        is_wanted && /^ *tccpctl / { count++ } END { print count }' "$page"
 }
 
 # has_key NAME VARIABLE PATTERN
@@ -27,6 +27,7 @@ has_key() {
     run -2 --separate-stderr tccpctl site apply site.conf -o json
     [ "$(jq -r .waits_for <<<"$output")" = drives ]
     cp ete/perimeter.root .
+    site_time_serve
 }
 
 @test "a lost root or Secure Boot key is not replaced, and a lost drive image only on request" {
@@ -61,6 +62,7 @@ has_key() {
     drive_boot tc1
     drive_boot n1
     apply_begin '3. Apply it'
+    holders_witness tc1 n1
     holders_sign '4. Sign'
     holders_sign '4. Sign'
     apply_end
@@ -70,14 +72,16 @@ has_key() {
     has_key n1 PK 'CN=tccp'
 }
 
-@test "the customer's VM has the host profile, after twelve commands" {
+@test "the customer's VM has a strict proof, after sixteen commands" {
     site_customer
     closed_launch web --network lan
     closed_eventually closed_guest_shows web 'count 2'
     closed_proof_says_yes web
+    carol vm proof get web --needs-strict --wait --timeout 5m
     vm_stop web
-    [ $(($(commands_under '1. Collect the public keys') + $(commands_under '3. Apply it') +
-        2 * $(commands_under '4. Sign') + $(commands_under '5. Run a VM'))) -le 12 ]
+    [ $(($(commands_under '1. Collect the public keys') + $(commands_under '2. Describe the site') +
+        $(commands_under '3. Apply it') + $(commands_under 'Fill the inventories') +
+        2 * $(commands_under '4. Sign') + $(commands_under '5. Run a VM'))) -le 16 ]
 }
 
 @test "a second run changes nothing" {
@@ -110,6 +114,7 @@ has_key() {
     for name in tc1 n1; do
         [ "$(closed_status $name '"\(.version) \(.slot)"')" = '2 1' ]
     done
+    [ "$(tccpctl perimeter show -o json | jq -r .strict)" = yes ]
     [ "$(tccpctl perimeter show --text | grep -c 'reference ')" = 1 ]
     [[ $(tccpctl perimeter show -o json | jq -r .endorsement.not_after) > "$before" ]]
     [ $(($(commands_under 'Every month') + 3 * $(commands_under "Sign the month's approvals"))) -le 7 ]

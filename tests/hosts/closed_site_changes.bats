@@ -28,10 +28,12 @@ asks_for_drives() {
     site_describe '/^\[node n1\]/,+1d'
     run -2 tccpctl site apply site.conf
     cp ete/perimeter.root .
+    site_time_serve
     for name in $members; do
         drive_boot "$name"
     done
     apply_begin '3. Apply it'
+    holders_witness tc1 tc2 tc3
     holders_sign '4. Sign'
     holders_sign '4. Sign'
     apply_end
@@ -42,6 +44,7 @@ asks_for_drives() {
     apply_begin '3. Apply it'
     asks_for_drives '.*: n1 '
     drive_boot n1
+    holders_witness n1
     holders_sign '4. Sign'
     apply_end
     closed_launch old
@@ -55,6 +58,7 @@ asks_for_drives() {
     closed_on tc3
     closed_await tc3 ' booted '
     apply_begin '3. Apply it'
+    holders_witness tc3
     holders_sign '4. Sign'
     apply_end
     closed_eventually tolerates_a_failure
@@ -86,6 +90,7 @@ asks_for_drives() {
     holders_sign '4. Sign'
     apply_end
     [ "$(tccpctl status -o json | jq .epoch)" = 2 ]
+    [ "$(tccpctl status -o json | jq -r .strict)" = yes ]
     closed_eventually tolerates_a_failure
     tccpctl audit verify
 }

@@ -14,13 +14,31 @@ teardown_file() {
 
 # site_describe SED-SCRIPT: makes the keys, and writes the page's site file with these changes.
 site_describe() {
+    local request=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
+
     closed_guide '1. Collect the public keys' site.md
+    closed_guide '2. Describe the site' site.md
     store_server_logins "$(base64 -d carol.key.pub | sha256sum | cut -c 1-64)"
     echo "the operator's passphrase" >"$perimeter/passphrase"
+    "${request[@]}" -subj /CN=ca -keyout nts-ca.key -out nts-ca.pem
+    "${request[@]}" -subj /CN=time -CA nts-ca.pem -CAkey nts-ca.key -keyout nts.key -out nts.pem \
+        -addext basicConstraints=CA:false -addext subjectAltName=DNS:time.example
     # A guest under nested emulation can keep its host's only CPU from renewing a short lease.
     sed -n '/^```ini/,/^```$/p' "$page" | sed "/^\`/d; $1; s|^source = .*|source = \"$source\"|
         s/^variant = .*/variant = \"$variant\"\nlease-s = 120/
+        s/^name-servers = .*/hosts = {\"time.example=$closed_subnet.1\"}/
         s|^image-store = .*|image-store = \"$store\"|" >site.conf
+}
+
+# Starts the site's NTS server, which is the chronyd of its first images. With -x, it leaves this machine's clock alone.
+site_time_serve() {
+    local root=$PWD/images/1/member.root libraries=$PWD/images/1/member.root/usr/lib/x86_64-linux-gnu
+
+    process_start nts "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries" "$root/usr/sbin/chronyd" \
+        -x -d -4 -u root 'local stratum 1' "allow $closed_subnet" "bindaddress $closed_subnet.1" 'cmdport 0' \
+        'bindcmdaddress /' "pidfile $PWD/nts.pid" 'ntsprocesses 0' \
+        "ntsservercert $PWD/nts.pem" "ntsserverkey $PWD/nts.key"
+    wait_until 60 bash -c ": </dev/tcp/$closed_subnet.1/4460"
 }
 
 # drive_boot NAME: writes the drive that the site has made for this host, and switches it on.
@@ -54,6 +72,15 @@ asked_count() {
 
 asks_or_has_ended() {
     [ -e applied ] || [ "$(asked_count)" -gt "$answered" ]
+}
+
+# holders_witness NAME...: waits until `site apply` asks for signatures, and has the holders add these hosts.
+holders_witness() {
+    wait_until "$closed_patience_s" asks_or_has_ended
+    rm -rf evidence-*
+    echo "hosts='$*'" >>"$perimeter/settings"
+    closed_guide 'Fill the inventories' site.md
+    tccpctl ete inventory --key key-3.pem tpm-ca.pem evidence-*
 }
 
 # holders_sign HEADING: waits until `site apply` asks for signatures, and has the key holders give them.

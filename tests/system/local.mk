@@ -314,6 +314,7 @@ tests_support_tools_member_init_LDADD = $(LINK_TCD)
 TESTS += %D%/closed_hosts/host_profile.bats
 TESTS += %D%/closed_hosts/approvals.bats
 TESTS += %D%/closed_hosts/real_firmware.bats %D%/closed_hosts/site_file.bats
+TESTS += %D%/closed_hosts/site_apply.bats
 check_DATA += tests/support/tools/memory_lock.so
 CLEANFILES += tests/support/tools/memory_lock.so
 tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c

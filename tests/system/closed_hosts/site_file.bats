@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What `site apply` and `ete approve` say about wrong files. tests/hosts/closed_site.bats installs a site.
+# What `site apply` and `ete approve` say about wrong files. site_apply.bats installs a site.
 # Each test can run alone.
 
 # shellcheck source=tests/support/tracing.sh
@@ -33,12 +33,56 @@ files_make() {
     tccpctl user new carol --out carol.key --no-passphrase
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca -keyout ca.key -out tpm-ca.pem
     cp tpm-ca.pem store-ca.pem
+    cp tpm-ca.pem nts-ca.pem
     mkdir store-logins
     echo nodes:secret >store-logins/nodes
 }
 
 line_of() {
     grep -n -m 1 -- "$1" example.conf | cut -d : -f 1
+}
+
+@test "site init writes the keys of the guide's example, and site apply names what is left to fill in" {
+    tccpctl site init new/site.conf
+    diff <(grep -oE '^([a-z-]+ =|\[.*)' example.conf) <(grep -oE '^([a-z-]+ =|\[.*)' new/site.conf)
+    run -1 tccpctl site apply new/site.conf
+    [[ $output == *"site.conf:$(grep -n ^name.= new/site.conf | cut -d : -f 1): this line is still to be filled in"* ]]
+    [ "$(ls new)" = site.conf ]
+    echo '# mine' >new/site.conf
+    run ! tccpctl site init new/site.conf
+    [ "$(<new/site.conf)" = '# mine' ]
+}
+
+@test "a strict file that cannot become strict is refused with its line, before anything is built" {
+    local options
+
+    options="site.conf:$(line_of ^build-options): build-options: strict mode"
+    refused '/^build-options/d' "site.conf:$(line_of ^strict): strict: strict mode needs images that pin an NTS"
+    refused 's/"--nts-server=[^"]*", //' "$options needs images that pin an NTS"
+    refused 's/"--nts-ca/"--allow-early-dma", &/' "$options excludes --allow-early-dma"
+    refused 's/"--nts-ca/"--allow-uncleared-memory", &/' "$options excludes --allow-uncleared-memory"
+    refused '1i threshold = 1' 'site.conf:1: threshold: strict mode needs a majority'
+    [ ! -e operator.key ]
+
+    files_make
+    run -4 tccpctl site apply example.conf --no-passphrase
+    tccpctl ete succeed --key key-1.pem --root ete/perimeter.root --threshold 3 --yes
+    tccpctl ete succeed --key key-2.pem --root ete/perimeter.root --yes
+    pin=$(tccpctl ete show ete -o json | jq -r .succession_pin)
+    refused '' "$options needs images that pin the latest succession"
+    [[ $output == *"put \"--succession=$pin\""* ]]
+    sed -i "s/\"--nts-ca/\"--succession\", \"$pin\", &/" site.conf
+    run -4 tccpctl site apply site.conf
+    [[ $output == *'../tccp/appliance/build'* ]]
+}
+
+@test "a file without the key strict is not held to strict mode, and a minority root cannot become strict" {
+    files_make
+    sed '/^strict/d; /^build-options/d; s/^name = .*/name = "<old>"\nthreshold = 1/' example.conf >old.conf
+    run -4 tccpctl site apply old.conf --no-passphrase
+    [[ $output == *'../tccp/appliance/build'* ]]
+    echo 1 >state/issued-version
+    refused '' "site.conf:$(line_of ^strict): strict: strict mode needs a majority"
 }
 
 @test "a mistake in a site file is named with its line, before anything is created" {

@@ -1,0 +1,45 @@
+/*
+ * A site's strict mode: what its file asks for, what is in force, and what to propose to the key
+ * holders. The holders check everything again, so these checks only save the operator a round.
+ *
+ * Invariants:
+ * - Strict mode begins with a founding or a renewal, so it costs no round of signatures.
+ * - Only `strict = false` proposes a lapse. A missing key never does.
+ */
+#ifndef TCCP_CLI_SITE_STRICT_H
+#define TCCP_CLI_SITE_STRICT_H
+
+#include "cli/site/site_policy.h"
+
+#include "lib/perimeter/strict_mode.h"
+
+static inline bool site_wants_strict(const struct site *site)
+{
+    return config_flag(site->file.keys, "strict");
+}
+
+/* The mode that the coordinator has last shown. */
+enum strict_mode site_strict_in_force(void);
+/* `shown` is the output of `perimeter show` in YAML. */
+enum exit_code site_strict_remember(const struct site *site, struct view shown);
+
+/* Each of these reports what keeps the site from being strict, with the line of its file. The first
+ * needs nothing else, the second needs the root, and the third the images of the site's version.
+ * `in_force` may be NULL. */
+enum exit_code site_strict_check_file(const struct site *site);
+enum exit_code site_strict_check_perimeter(const struct site *site,
+                                           const struct manifest *in_force);
+enum exit_code site_strict_check_image(const struct site *site);
+
+/* Whether every image that the policy allows could begin strict mode. */
+bool site_strict_images_are_fit(const struct site *site, const struct site_policy *policy);
+
+enum site_occasion {
+    SITE_OCCASION_OTHER,     /* Strict mode cannot begin with it. */
+    SITE_OCCASION_RENEWAL,   /* Every member has made a request. */
+    SITE_OCCASION_NEW_EPOCH, /* This is its manifest or its seed. */
+};
+enum strict_mode site_strict_proposal(const struct site *site, const struct site_policy *policy,
+                                      enum site_occasion occasion);
+
+#endif

@@ -1,0 +1,137 @@
+#!/usr/bin/env bats
+# `site apply` and `ete approve` in strict mode, on simulated members. The tests build on each other: a test that
+# begins a site leaves it to those after it.
+# network: its own
+# shellcheck disable=SC2154  # perimeter is set by the support files
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/closed_hosts/site_apply.bash
+    . "$TOP_SRCDIR/tests/system/closed_hosts/site_apply.bash"
+}
+
+teardown_file() {
+    load_support
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+}
+
+setup() {
+    [ "$(id -u)" = 0 ] || skip "only root can give the hosts their addresses"
+    load_support
+    [ ! -f "$perimeter_place" ] || cd "$perimeter/desk" || return
+}
+
+another_site() {
+    cd /
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+    site_begin "$1"
+}
+
+# month_continue ROUND...: has these rounds signed, after which the site is complete.
+month_continue() {
+    local challenge
+
+    challenge=$(tccpctl ete challenge -o name)
+    for _ in "$@"; do
+        round --challenge "$challenge"
+    done
+    waits_for null --challenge "$challenge"
+}
+
+# refused TEXT: `site apply` says so, and has asked for no signature.
+refused() {
+    run -1 site_apply
+    cat failure
+    grep -qF -- "$1" failure
+    [ ! -e approval ]
+}
+
+@test "a site from site init is strict after its two approvals" {
+    another_site 1
+    site_found tc1
+    is_strict yes
+    grep 'in strict mode from now on' screens
+    grep -x 'needs-strict = true' client.conf
+}
+
+@test "a month's update stays strict, in three rounds" {
+    site_set version '"2"'
+    month_continue allow withdraw endorse
+    is_strict yes
+    grep 'must be settled .* tc1 has not confirmed' screens
+}
+
+@test "strict mode does not lapse by a missing key, but by strict = false" {
+    sed -i '/^strict/d' site.conf
+    refused 'its file does not say so'
+    site_set strict false
+    round
+    grep 'strict mode has LAPSED' screens
+    waits_for null
+    is_strict lapsed
+    refute grep needs-strict client.conf
+    site_set strict true
+    waits_for null
+    is_strict lapsed
+}
+
+@test "a site file of 0.4 founds a site that is not strict" {
+    another_site 1
+    sed -i '/^strict/d; /^build-options/d' site.conf
+    image_release='' site_found tc1
+    is_strict no
+    grep -x 'needs-host-profile = true' client.conf
+    refute grep -i strict client.conf screens
+    # Release 0.4 writes none of these.
+    sed -i -E '/^(member|boot|retired) /d' key-?.pem.ledger
+    rm key-?.pem.inventory
+}
+
+@test "that site becomes strict in a month's three rounds" {
+    site_set strict true
+    refused 'site.conf:1: strict: strict mode needs images that pin an NTS server'
+    site_set build-options '{"--nts-server=time.test", "--nts-ca=tpm-ca.pem"}'
+    site_set version '"1b"'
+    image_release='' refused 'site.conf:1: version: strict mode excludes this image, which is from a release before 0.5'
+    site_set version '"2"'
+    waits_for key-holders
+    refuses --adopt approve 1
+    approve 1 --adopt
+    approve 2 --adopt
+    month_continue withdraw endorse
+    is_strict yes
+    grep 'does not show what earlier releases have signed' screens
+    grep -x 'needs-strict = true' client.conf
+}
+
+@test "a member that stays off blocks the renewal until strict mode lapses, and a rotation restores it" {
+    only_with_all
+    another_site 3
+    site_found tc1 tc2 tc3
+    challenge=$(tccpctl ete challenge -o name)
+    site_set version '"2"'
+    round
+    round
+    process_end tc3
+    waits_for key-holders --challenge "$challenge"
+    refuses 'tc3 has not confirmed the last withdrawal' approve 1 --challenge "$challenge"
+    site_set strict false
+    round --challenge "$challenge"
+    round --challenge "$challenge"
+    waits_for hosts
+    is_strict lapsed
+
+    member_start tc3
+    site_set strict true
+    site_set members-epoch 2
+    site_set version '"3"'
+    round
+    waits_for drives
+    member_install tc1
+    round
+    waits_for drives
+    member_install tc2
+    member_install tc3
+    waits_for null
+    is_strict yes
+}
