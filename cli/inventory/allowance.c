@@ -34,7 +34,6 @@ static void derivation_free(struct derivation *derivation)
     free(derivation->candidates);
     closed_firmware_free(&derivation->firmware);
 }
-DEFINE_OWN_VALUE(derivation, derivation_free)
 
 bool allowance_has_image(const struct allowance *allowance, const struct digest *digest)
 {
@@ -214,6 +213,27 @@ static enum status hosts_check(const struct derivation *derivation,
                : closed_hosts_check_members(hosts, members, ret_refusal);
 }
 
+static bool is_explained_without(const struct derivation *derivation, struct closed_hosts hosts,
+                                 const struct reference_set *set, size_t application)
+{
+    const struct digest_set *all = &derivation->firmware.approved;
+    struct closed_firmware without = derivation->firmware;
+    enum status status = STATUS_OK;
+
+    without.approved = (struct digest_set){0};
+    for (size_t i = 0; i < all->count && status == STATUS_OK; i++) {
+        if (i != application) {
+            status = digest_set_add(&without.approved, &all->digests[i]);
+        }
+    }
+    if (status == STATUS_OK) {
+        hosts.firmware = &without;
+        status = hosts_check(derivation, &hosts, set, NULL);
+    }
+    digest_set_free(&without.approved);
+    return status == STATUS_OK;
+}
+
 /* A policy allows an application if it cannot be explained without it. */
 static enum status applications_allow(struct derivation *derivation, struct closed_hosts hosts,
                                       const struct reference_set *set)
@@ -221,19 +241,12 @@ static enum status applications_allow(struct derivation *derivation, struct clos
     const struct digest_set *all = &derivation->firmware.approved;
 
     for (size_t i = 0; i < all->count; i++) {
-        OWN(digest_set) struct digest_set others = {0};
-        struct closed_firmware without = derivation->firmware;
         const struct hardware_need need = {.kind = INVENTORY_KIND(APPLICATION),
                                            .value = digest_view(&all->digests[i]),
                                            .roles = 1U << (set ? IMAGE_NODE : IMAGE_MEMBER),
                                            .user = "a policy"};
 
-        for (size_t k = 0; k < all->count; k++) {
-            TRY(k == i ? STATUS_OK : digest_set_add(&others, &all->digests[k]));
-        }
-        without.approved = others;
-        hosts.firmware = &without;
-        if (hosts_check(derivation, &hosts, set, NULL) != STATUS_OK) {
+        if (!is_explained_without(derivation, hosts, set, i)) {
             TRY(need_satisfy(derivation, &need));
         }
     }
@@ -359,30 +372,39 @@ static enum status policy_allow(struct derivation *derivation, const struct mani
     return STATUS_OK;
 }
 
+static enum status derivation_run(struct derivation *derivation)
+{
+    const struct hardware_visitor visitor = {need_satisfy, derivation};
+    const struct manifest *manifest = derivation->request->manifest;
+
+    if (manifest->development) {
+        return refuse(&derivation->objection->refusal, REFUSAL_NOT_CLOSED,
+                      "the manifest is for development");
+    }
+    TRY(derivation_begin(derivation));
+    TRY(members_allow(derivation));
+    for (size_t i = 0; i < manifest->policy_count; i++) {
+        TRY(policy_allow(derivation, &manifest->policies[i]));
+    }
+    return hardware_needs_of_manifest(manifest, &visitor);
+}
+
 enum status allowance_derive(const struct inventory *inventory,
                              const struct allowance_request *request,
                              struct allowance *ret_allowance,
                              struct allowance_objection *ret_objection)
 {
-    OWN(derivation)
     struct derivation derivation = {
         .inventory = inventory, .request = request, .objection = ret_objection};
-    const struct hardware_visitor visitor = {need_satisfy, &derivation};
-    const struct manifest *manifest = request->manifest;
+    enum status status;
 
     *ret_objection = (struct allowance_objection){.cause = OBJECTION_POLICY};
-    if (manifest->development) {
-        return refuse(&ret_objection->refusal, REFUSAL_NOT_CLOSED,
-                      "the manifest is for development");
+    status = derivation_run(&derivation);
+    if (status == STATUS_OK) {
+        *ret_allowance = TAKE(derivation.result);
     }
-    TRY(derivation_begin(&derivation));
-    TRY(members_allow(&derivation));
-    for (size_t i = 0; i < manifest->policy_count; i++) {
-        TRY(policy_allow(&derivation, &manifest->policies[i]));
-    }
-    TRY(hardware_needs_of_manifest(manifest, &visitor));
-    *ret_allowance = TAKE(derivation.result);
-    return STATUS_OK;
+    derivation_free(&derivation);
+    return status;
 }
 
 /* --- adoption --- */

@@ -172,7 +172,7 @@ class Update:
             approval_draft(manifest, [self.old_set, new_set], [1, 2], [1, 2])
         )
         # Nobody can tell from a set's digest what it allows.
-        return status, screen.replace(*(hashlib.sha256(each).hexdigest() for each in (new_set, self.new_set)))
+        return status, screen.replace(hashlib.sha256(new_set).hexdigest(), hashlib.sha256(self.new_set).hexdigest())
 
     def outcome(self, change: Change) -> str:
         status, screen = self.review(change)

@@ -32,8 +32,8 @@ setup_file() {
     rm ete/*.ledger
     perimeter_step perimeter_tool perimeter bundle bundle.other --root ete/perimeter.root --manifest manifest.signed
     # The tests hash these images a thousand times, so they get the smallest kernel that a prediction accepts.
-    printf 'LOADED_IMAGE::LoadOptions Linux initrd' >strings
-    objcopy --add-section .strings=strings --change-section-vma .strings=0x20000 \
+    printf 'LOADED_IMAGE::LoadOptions Linux initrd' >texts
+    objcopy --add-section .strings=texts --change-section-vma .strings=0x20000 \
         /usr/lib/systemd/boot/efi/linuxx64.efi.stub small-kernel
     # This is the PE header's MajorImageVersion.
     printf '%x: 01\n' $(($(od -An -tu4 -j60 -N4 small-kernel) + 68)) | xxd -r - small-kernel
