@@ -70,7 +70,7 @@ static void memory_errors_add(const char *root, struct inventory_list *errors)
 
 void inventory_take(const char *root, const struct nic_survey *nics,
                     const struct drive_survey *drives, const struct init_status *init,
-                    struct inventory *ret_inventory)
+                    struct host_inventory *ret_inventory)
 {
     ret_inventory->nics.count = ret_inventory->drives.count = ret_inventory->errors.count = 0;
     for (size_t i = 0; i < drives->count; i++) {

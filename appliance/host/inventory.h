@@ -13,7 +13,7 @@ struct inventory_list {
     char lines[INVENTORY_LINE_COUNT_MAX][INVENTORY_LINE_SIZE];
 };
 
-struct inventory {
+struct host_inventory {
     struct inventory_list nics;   /* "eth0 52:54:00:12:34:56 up" */
     struct inventory_list drives; /* "nvme0n1 S64GNE0R 1920GB in-use" */
     struct inventory_list errors; /* "nvme0n1=0" */
@@ -22,6 +22,6 @@ struct inventory {
 /* `root` is put before every path. */
 void inventory_take(const char *root, const struct nic_survey *nics,
                     const struct drive_survey *drives, const struct init_status *init,
-                    struct inventory *ret_inventory);
+                    struct host_inventory *ret_inventory);
 
 #endif

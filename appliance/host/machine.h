@@ -19,7 +19,7 @@ struct host_machine {
     struct host_facts facts;
     struct nic_survey nics;
     struct drive_survey drives;
-    struct inventory inventory;
+    struct host_inventory inventory;
 };
 
 /* The caller has set the first three fields. Sentences have INIT_SENTENCE_SIZE characters. */
