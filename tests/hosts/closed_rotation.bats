@@ -18,6 +18,9 @@ setup_file() {
     done
     closed_guide '3. Approve the hosts'
     closed_cut tc2
+    for key in ete/key-{1,2}.pem; do
+        tccpctl ete inventory --key "$key" tc2
+    done
     sed -i 's/^\( *lease = \).*/\1300s/' manifest
     echo 'members=tc1' >>"$perimeter/settings"
     closed_guide '4. Found the coordinator'

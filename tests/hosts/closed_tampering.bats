@@ -94,8 +94,13 @@ copy_mib() {
     closed_tpm n1
     closed_on n1
     closed_await n1 'diagnosis code=not-in-manifest'
-    tccpctl node replace n1 --ek "$(tccpctl host identity n1 | awk '$1 == "ek" { print $3 }')" --manifest manifest
+    ek=$(tccpctl host identity n1 | awk '$1 == "ek" { print $3 }')
+    tccpctl node replace n1 --ek "$ek" --manifest manifest
     rm manifest.signed
+    refute tccpctl ete sign manifest --key ete/key-1.pem
+    for key in ete/key-{1,2}.pem; do
+        tccpctl ete inventory --key "$key" --tpm "$ek"
+    done
     tccpctl ete sign manifest --key ete/key-1.pem
     tccpctl ete sign manifest.signed --key ete/key-2.pem
     tccpctl perimeter apply manifest.signed

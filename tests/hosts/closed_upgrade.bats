@@ -46,6 +46,9 @@ in_release() {
 }
 
 @test "all hosts update in place under a running VM, and the old images are withdrawn" {
+    for key in ete/key-{1,2}.pem; do
+        tccpctl ete inventory --key "$key" --adopt manifest.signed v1/{member,node}.efi --with v1/node.policy
+    done
     closed_guide Update
     # The only member goes first, because its reboot can outlast the nodes' leases.
     tccpctl host update tc1 --image v2/member.efi
