@@ -95,6 +95,8 @@ include packaging/local.mk
 include bench/local.mk
 
 # The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
+# So automake has to copy only the files that configure needs. It would start a process for each of the others.
+override DISTFILES = $(DIST_COMMON)
 dist-hook:
 	$(top_srcdir)/build-aux/copy-sources $(top_srcdir) $(distdir)
 
