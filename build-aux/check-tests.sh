@@ -130,7 +130,7 @@ has_passed()
 # cases. Those that have passed according to the directory RESULTS are only counted.
 run_tests()
 {
-    local name=$1 directory=$2 results=$3 start=$SECONDS program programs wanted=() built=() as=() status=0
+    local name=$1 directory=$2 results=$3 start=$SECONDS program programs pool wanted=() built=() as=() status=0
 
     printf '== %s\n' "$name"
     mapfile -t programs < <(printf '%s\n' "${@:4}" | without "${left_out[@]}")
@@ -151,13 +151,16 @@ run_tests()
     if [ ${#wanted[@]} != 0 ]; then
         # What is built is the user's. Full disks, clocks, networks and VMs are tested as root.
         ! may_become_root || as=(sudo --)
+        # See demo/swtpm.sh. The path must be short, because it will contain sockets.
+        pool=$(mktemp -d /tmp/tccp-tpms-XXXXXX)
         "${as[@]}" env "TCCP_CHECK_LEVEL=$level" "TCCP_RESULTS=$results" "TCCP_REPEAT=$repeat" \
-            "TCCP_EVENTS=$progress_events" "${test_settings[@]}" \
+            "TCCP_EVENTS=$progress_events" "TCCP_TPM_POOL=$pool" "${test_settings[@]}" \
             timeout --foreground --kill-after=20 "$stage_limit_s" \
             make -C "$directory" -k -j"$test_jobs" "${test_build[@]}" "LOG_DRIVER=$top/build-aux/run-test" \
             check_PROGRAMS= check_LIBRARIES= check_DATA= "TESTS=${wanted[*]}" "AM_MAKEFLAGS=${built[*]}" \
             check-TESTS </dev/null 2>&1 | tee "$logs/$name.log" | show_reports
         status=${PIPESTATUS[0]}
+        "${as[@]}" rm -rf "$pool"
     fi
     [[ $status != @(124|137) ]] || fail "$name: stopped after $stage_limit_s s"
     if stage_count "$name" "$results" $((SECONDS - start)) "${programs[@]}" && [ "$status" != 0 ]; then

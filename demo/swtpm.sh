@@ -15,6 +15,9 @@
 #   swtpm_running STATE              whether it runs
 #
 # All return non-zero and print one line on failure.
+#
+# Tests make hundreds of TPMs. If $TCCP_TPM_POOL names a directory, swtpm_create keeps an unused copy of each CA and TPM
+# there for other test programs. One program, which $TCCP_TEST_MARK identifies, never gets the same one twice.
 
 swtpm_fail() {
     echo "swtpm.sh: $*" >&2
@@ -92,12 +95,10 @@ swtpm_add_p256() {
     swtpm_stop "$state" && rm -r "$work"
 }
 
-swtpm_create() {
+swtpm_manufacture() {
     local state=$1 ca=$2 kind
     shift 2
-    swtpm_check_path "$state" && swtpm_need swtpm swtpm_setup swtpm_localca swtpm_ioctl tpm2_createek &&
-        swtpm_ca "$ca" || return 1
-    [[ ! -e $state ]] || { swtpm_fail "$state: exists already"; return 1; }
+    swtpm_need swtpm swtpm_setup swtpm_localca swtpm_ioctl tpm2_createek && swtpm_ca "$ca" || return 1
     (umask 077 && mkdir -p "$state") || return 1
     # swtpm_setup begins a state anew: it comes before what is done by hand.
     if [[ " $* " = *" rsa "* ]]; then
@@ -112,6 +113,43 @@ swtpm_create() {
         *) swtpm_fail "$kind: no such kind of endorsement key"; return 1 ;;
         esac
     done
+}
+
+# Fails if the file exists.
+swtpm_pool_claim() {
+    local -
+    set -o noclobber
+    true 2>/dev/null >"$1"
+}
+
+# swtpm_pool_take SERIES COPY MAKER [ARGUMENT...]: copies the first of SERIES-0, SERIES-1... that this program has not
+# had. If no program has had it, `MAKER DIRECTORY ARGUMENT...` makes it first. COPY/original says where it came from.
+swtpm_pool_take() {
+    local number=0 original
+    until swtpm_pool_claim "$1-$number.taken.${TCCP_TEST_MARK##*/}"; do
+        ((++number < 1000)) || { swtpm_fail "$TCCP_TPM_POOL: cannot be written"; return 1; }
+    done
+    # A TPM's certificates contain the name of its directory.
+    original=$1-$number/${2##*/}
+    [[ -e $original.made ]] || (
+        flock 9
+        [[ -e $original.made ]] || { rm -rf "$original" && "$3" "$original" "${@:4}" 9>&- && : >"$original.made"; }
+    ) 9>"$1-$number.lock" || return 1
+    mkdir -p "$2" && cp -a "$original/." "$2" && echo "$original" >"$2/original"
+}
+
+swtpm_create() {
+    local state=$1 ca=$2 kinds=${*:3} original
+    swtpm_check_path "$state" && swtpm_check_path "$ca" || return 1
+    [[ ! -e $state ]] || { swtpm_fail "$state: exists already"; return 1; }
+    if [[ -w ${TCCP_TPM_POOL:-} && -n ${TCCP_TEST_MARK:-} ]]; then
+        [[ -e $ca/issuer.der ]] || swtpm_pool_take "$TCCP_TPM_POOL/ca" "$ca" swtpm_ca || return 1
+        if read -r original 2>/dev/null <"$ca/original"; then
+            swtpm_pool_take "$original-${state##*/}-${kinds// /}" "$state" swtpm_manufacture "$original" "${@:3}"
+            return
+        fi
+    fi
+    swtpm_manufacture "$@"
 }
 
 swtpm_tcti() {

@@ -101,3 +101,25 @@ ctypes.CDLL(None).pthread_exit(None)'
 @test "the demo ends no pipeline with a reader that quits early, because SIGPIPE would then end it at random" {
     refute grep -nE '[^|]\| *(head |grep -[a-zA-Z]*[qm])' "$TOP_SRCDIR/quickstart" "$TOP_SRCDIR"/demo/*.sh
 }
+
+# pool_key PROGRAM CA TPM: takes that TPM from the pool, checks it against its CA, and prints its endorsement key.
+pool_key() {
+    local state=$run/$1/$3 ca=$run/$1/$2
+
+    rm -rf "$state"
+    TCCP_TPM_POOL=$run TCCP_TEST_MARK=$1 swtpm_create "$state" "$ca" && swtpm_start "$state" || return
+    TPM2TOOLS_TCTI=$(swtpm_tcti "$state") tpm2_nvread -C o -o "$run/ek.der" 0x1c0000a
+    swtpm_stop "$state"
+    openssl verify -CAfile "$ca/root.pem" -untrusted "$ca/issuer.pem" "$run/ek.der" >&2 &&
+        openssl x509 -in "$run/ek.der" -noout -pubkey
+}
+
+@test "test programs share software TPMs, but no program gets the same TPM or CA twice" {
+    first=$(pool_key one ca n1)
+    replaced=$(pool_key one ca n1)
+    foreign=$(pool_key one other-ca n1)
+    [ "$first" != "$replaced" ]
+    [ "$first" != "$foreign" ]
+    refute cmp -s "$run"/one/{ca,other-ca}/root.pem
+    [ "$(pool_key two ca n1)" = "$first" ]
+}
