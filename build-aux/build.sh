@@ -59,6 +59,16 @@ build_autotools()
     done
 }
 
+# build_dependency_files FOLDER: creates the missing ones. configure would start three processes for each of them.
+build_dependency_files()
+(
+    local files
+
+    # shellcheck disable=SC2016  # it is make's variable
+    mapfile -t files < <(sed -n 's/^.*@am__quote@\(.*\)$(DEPDIR)\(.*\.Po\)@am__quote@.*/\1.deps\2/p' "$top/Makefile.in")
+    [ ${#files[@]} = 0 ] || { cd "$1" && mkdir -p "${files[@]%/*}" && touch "${files[@]}"; }
+)
+
 # build_configure FOLDER CFLAGS [option of configure...]: configures FOLDER, unless it is configured so already.
 # Objects made with other options are thrown away.
 build_configure()
@@ -74,6 +84,7 @@ build_configure()
     if [ -f "$folder/Makefile" ]; then
         make -C "$folder" -s clean >/dev/null 2>&1 || true
     fi
+    build_dependency_files "$folder" || return
     # GNU ar writes the index of an archive itself.
     (cd "$folder" && "$top/configure" -q CC="$(build_compiler)" RANLIB=: CFLAGS="$flags" "$@") || return
     printf '%s\n' "$wanted" >"$folder/.configured"
