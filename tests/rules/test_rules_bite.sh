@@ -12,9 +12,8 @@ built=$scratch/tree/build
 count=0
 
 # A tree in which every rule holds.
-fresh_tree()
+tree_make()
 {
-    rm -rf "$top"
     mkdir -p "$top"/{lib/base,lib/transport,tcd/core,nodeagent,fuzz/corpus/fuzz_good,tests} "$built/lib/base"
     printf 'include %s/local.mk\n' lib/base lib/perimeter lib/transport tcd nodeagent >"$top/Makefile.am"
     cp "$TOP_SRCDIR/.clang-format" "$top/"
@@ -35,6 +34,12 @@ fresh_tree()
     archive lib/base/good.c
     mkdir -p "$built/${LAUNCHER%/*}"
     cp "$built"/lib/base/*good.o "$built/$LAUNCHER"
+}
+
+fresh_tree()
+{
+    rm -rf "$top"
+    cp -a "$scratch/original" "$top"
 }
 
 # Compiles one source into the library of lib/base.
@@ -81,7 +86,8 @@ bites()
     fresh_tree
 }
 
-fresh_tree
+tree_make
+cp -a "$top" "$scratch/original"
 for rule in $(declare -F | awk '{print $3}' | grep '^rule_'); do
     printed=$($rule)
     if [ -z "$printed" ]; then
