@@ -115,7 +115,7 @@ ran() {
 
 @test "it gives an estimate and its progress, and shows a failure while that program is still running" {
     mkfifo build/gate
-    echo 'echo "not ok 1 - it breaks"; echo "# the reason"; cat gate' >build/two
+    echo 'echo "not ok 1 - it breaks"; echo "# the reason"; cat gate; exit 1' >build/two
     program build-aux/lint <<<'echo "x.c: error: bad"; exit 1'
     process_start check "${as_user[@]}" TCCP_CORES=2 ./check
     wait_until 120 grep -x '   # the reason' "$run/check.log"

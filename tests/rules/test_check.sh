@@ -45,6 +45,14 @@ results partly PASS SKIP
 : >"$scratch/empty.trs"
 is cases_that_passed_are_counted "$(counted good)" "2 0 0"
 is a_case_that_failed_is_counted "$(counted good bad)" "3 1 0"
+results exits FAIL ERROR
+printf '%s\n' 'FAIL: exits.bats 1 x' 'ERROR: exits.bats - exited with status 1' >"$scratch/exits.log"
+is a_failed_case_counts_once_although_its_program_exits_with_1 "$(counted exits.bats)" "0 1 0"
+sed -i 's/status 1$/status 139 (terminated by signal 11?)/' "$scratch/exits.log"
+is a_crash_after_a_failed_case_counts_too "$(counted exits.bats)" "0 2 0"
+results exits PASS ERROR
+echo 'ERROR: exits.bats - exited with status 1' >"$scratch/exits.log"
+is an_exit_status_without_a_failed_case_is_a_failure "$(counted exits.bats)" "1 1 0"
 is a_crash_is_a_failure "$(counted crashed)" "1 1 0"
 is an_unexpected_success_is_a_failure "$(counted surprised)" "0 1 0"
 is a_program_that_ran_nothing_is_a_failure "$(counted skipped)" "0 1 1"
