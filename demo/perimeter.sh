@@ -289,8 +289,13 @@ perimeter_qemus()
     local launcher children=() pid words
 
     launcher=$(process_pid "$1") || return 0
-    # pgrep would read the files of all processes. This list has no newline at its end, so read always fails.
-    read -ra children 2>/dev/null <"/proc/$launcher/task/$launcher/children" || true
+    # pgrep reads the files of all processes, so it is only for a kernel without these lists.
+    if [ -e /proc/thread-self/children ]; then
+        # The list has no newline at its end, so read always fails.
+        read -ra children 2>/dev/null <"/proc/$launcher/task/$launcher/children" || true
+    else
+        mapfile -t children < <(pgrep -P "$launcher")
+    fi
     for pid in "${children[@]}"; do
         mapfile -d '' words 2>/dev/null <"/proc/$pid/cmdline" || continue
         if [[ ${words[*]} == *' -name tccp-'* && ${words[*]} != *' -name tccp-00000000 '* ]]; then
