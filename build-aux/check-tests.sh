@@ -1,4 +1,4 @@
-# The builds of ./check, and how it runs test programs in them. Sourced by bash, after check-stages.sh.
+# The builds of ./check, and how it runs test programs in them. Sourced by bash, after check-select.sh.
 # shellcheck shell=bash disable=SC2154  # top, build, logs and level are the caller's
 
 # shellcheck disable=SC2034  # for the callers
@@ -19,67 +19,6 @@ mapfile -t user_settings < <(env | grep -E '^TCCP_(FUZZ_SECONDS|FAULT_RUNS|SCAN_
 test_settings+=("${user_settings[@]}")
 # Patterns of the test programs that cannot run here.
 left_out=()
-# Patterns of the test programs that the user has named. Without any, all are wanted.
-selected=()
-
-# --- lists ---
-
-# matching PATTERN...: prints the input's lines that match, in the order of the patterns. A pattern is a shell pattern
-# for a program's path, for a directory above it, or for its name with or without the extension.
-matching()
-{
-    local pattern program programs
-
-    mapfile -t programs
-    for pattern in "$@"; do
-        for program in "${programs[@]}"; do
-            # shellcheck disable=SC2053  # it is a pattern
-            if [[ /$program == */$pattern || ${program%.*} == */$pattern || $program == ${pattern%/}/* ]]; then
-                printf '%s\n' "$program"
-            fi
-        done
-    done | awk 'NF && !seen[$0]++'
-}
-
-# without PATTERN...: prints the other lines.
-without()
-{
-    local programs
-
-    programs=$(cat)
-    grep -vxFf <(echo && matching "$@" <<<"$programs") <<<"$programs"
-}
-
-# Prints the input's lines that the user wants to run, in their order.
-only_selected()
-{
-    local programs
-
-    programs=$(cat)
-    grep -xFf <(matching "${selected[@]:-*}" <<<"$programs") <<<"$programs"
-}
-
-# list tests|long-tests|test-programs
-list()
-{
-    make -C "$build" -s "list-$1"
-}
-
-# all_selected_are_among PROGRAM...: a program that the user has named must not be left out silently.
-all_selected_are_among()
-{
-    local pattern
-
-    for pattern in "${selected[@]}"; do
-        [ -z "$(printf '%s\n' "$@" | matching "$pattern")" ] || continue
-        if [ -n "$(list tests | matching "$pattern")" ]; then
-            fail "${pattern@Q} belongs to a longer run; ./check --all ${pattern@Q} runs only that"
-        else
-            fail "${pattern@Q} is not a test program; make -sC ${build@Q} list-tests shows them"
-        fi
-        return 1
-    done
-}
 
 # --- builds ---
 
