@@ -305,6 +305,7 @@ static enum status members_allow(struct derivation *derivation)
 
     for (size_t i = 0; i < derivation->candidate_count; i++) {
         if (members_may_boot(derivation, &derivation->candidates[i])) {
+            /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): derivation_free() frees the arrays. */
             TRY(image_allow(derivation, &derivation->candidates[i]));
         }
     }

@@ -119,6 +119,15 @@ inventory_begin()
         perimeter_step inventory "$1" "$perimeter"/ca/*.der "$perimeter"/*/identity "$baseline"
 }
 
+# inventory_restore KEY: lets the key allow again whatever it has withdrawn.
+inventory_restore()
+{
+    local options
+
+    mapfile -t options < <(inventory "$1" -o json | jq -r '.[] | select(.state == "withdrawn") | "--restore=" + .id')
+    [ ${#options[@]} = 0 ] || perimeter_step inventory "$1" "${options[@]}"
+}
+
 # sign KEY [OPTION...] and endorse KEY [OPTION...], with a key from $keys.
 sign()
 {

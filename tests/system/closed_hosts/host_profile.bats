@@ -452,6 +452,9 @@ has_ended() {
     eventually 40 tc1 n1 -- has_profile n1 false
     proves web false
     closed_manifest 4 members2.policy lax.policy node.policy node2.policy
+    refuses "is withdrawn" sign 2
+    inventory_restore 2
+    inventory_restore 3
     sign_and_apply
     eventually 40 tc1 n1 -- has_profile n1 true
     proves web true

@@ -36,15 +36,6 @@ epoch_prepare()
     done
 }
 
-# inventory_restore KEY: lets the key allow again whatever it has withdrawn.
-inventory_restore()
-{
-    local options
-
-    mapfile -t options < <(inventory "$1" -o json | jq -r '.[] | select(.state == "withdrawn") | "--restore=" + .id')
-    [ ${#options[@]} = 0 ] || perimeter_step inventory "$1" "${options[@]}"
-}
-
 # members_allow VERSION IMAGE...: keys 1 and 2 sign a manifest that allows these images, even withdrawn ones.
 members_allow()
 {

@@ -57,6 +57,7 @@ member_boots() {
     predict --values --name members --image "member$2.efi" --out members.policy
     perimeter_epoch=$2 closed_manifest "$(next_version)" members.policy node.policy
     for key in 2 3; do
+        inventory_restore $key
         sign $key --image "member$2.efi" --image node.efi --with node.policy
     done
     perimeter_tool perimeter bundle bundle --root ete/perimeter.root --manifest manifest.signed
