@@ -539,12 +539,16 @@ has_ended() {
 }
 
 @test "a set for another perimeter gives no trait" {
-    # No key holder would check this set, so their ledgers are forged.
+    local old=$TOP_BUILDDIR/releases/6cb373a0/build/cli/tccpctl
+
+    [ -x "$old" ] || skip "release 0.4 is not built"
+    # No key holder would check this set, so their ledgers are forged, which only release 0.4 believes.
     closed_manifest 7 members2.policy foreign.policy
     sed -i 's/ policy = any/ policy = compute/' manifest
     for key in 2 4; do
         echo "checked 1 $(digest foreign.policy.set)" >>ete/key-$key.pem.ledger
-        sign $key
+        refuses "none of the given node images" sign $key --with foreign.policy
+        tool=$old sign $key
     done
     perimeter_ctl perimeter apply manifest.signed --with foreign.policy --accept stranded-disks
     process_end n2
