@@ -84,7 +84,8 @@ static void outcome_show(const struct strict_review *review, const struct cli *c
         return;
     }
     note(cli, "This manifest is fit for strict mode: it allows only closed hosts, whose images pin "
-              "NTS servers, block early DMA and have a reset clear the memory.");
+              "NTS servers, block early DMA and have a reset clear the memory. Sign only if the "
+              "operator controls none of those servers.");
     if (!facts->has_seed) {
         return;
     }

@@ -237,6 +237,15 @@ static enum exit_code changes_show(const struct site_pass *pass, const struct ma
         note(pass->site->cli, "The next manifest has these changes:");
         note_lines(pass->site->cli, bytes_view(&changes));
     }
+    for (size_t i = 0; in_force && i < in_force->member_count; i++) {
+        if (site_strict_in_force() == STRICT_ON && next->epoch == in_force->epoch &&
+            !manifest_member_by_name(next, in_force->members[i].name)) {
+            client_warn(&pass->site->cli->client, "member-removed",
+                        "%s keeps its copy of the seed, so in strict mode the next withdrawal of "
+                        "an image or a firmware needs a higher `members-epoch`",
+                        in_force->members[i].name);
+        }
+    }
     return EXIT_DONE;
 }
 
@@ -431,6 +440,12 @@ static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
     CLI_TRY(site_remember(site, "renewing", endorsement_end(pass).text));
     occasion = requests.count == pass->bundle->manifest->member_count ? SITE_OCCASION_RENEWAL
                                                                       : SITE_OCCASION_OTHER;
+    if (occasion != SITE_OCCASION_RENEWAL && site_strict_in_force() == STRICT_ON) {
+        client_warn(
+            &site->cli->client, "member-unconfirmed",
+            "not all members work, and key holders will refuse if one has not confirmed the "
+            "last withdrawal; then repair it, and give a new --challenge");
+    }
     CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true,
                                           site_strict_proposal(site, &pass->policy, occasion)));
     return site_remember(site, "challenge", challenge);

@@ -43,6 +43,20 @@ static enum exit_code authorities_check(const struct site *site)
     return EXIT_DONE;
 }
 
+/* Key holders repeat the build, in which this option would overwrite a file of theirs. */
+static enum exit_code build_options_check(const struct site *site)
+{
+    const struct config_file *keys = site->file.keys;
+
+    for (size_t i = 0; i < config_list_size(keys, "build-options"); i++) {
+        if (strcmp(config_list_item(keys, "build-options", i), "--refresh-lock") == 0) {
+            return report_key(site, keys, "build-options",
+                              phrase_of("--refresh-lock builds no images"));
+        }
+    }
+    return EXIT_DONE;
+}
+
 struct site_user {
     const char *list; /* The key of the site file that names this user. */
     const char *path;
@@ -250,6 +264,7 @@ enum exit_code site_check(const struct site *site)
                     "with fewer than three members, the coordinator stops when one fails, and "
                     "`site apply` cannot replace the seed");
     }
+    CLI_TRY(build_options_check(site));
     CLI_TRY(authorities_check(site));
     return users_check(site);
 }

@@ -178,7 +178,7 @@ static bool has_placeholder(const char *line)
 {
     const char *mark = line + strcspn(line, "#<");
 
-    return *mark == '<' && strchr(mark, '>');
+    return *mark == '<' && memchr(line, '"', (size_t)(mark - line)) && strchr(mark, '>');
 }
 
 enum exit_code site_file_load(const struct cli *cli, const char *path, struct site_file *ret_site)

@@ -161,7 +161,8 @@ emergency() {
     [ "$(tccpctl cluster status --addr relay:tc1 --wait --timeout 5m -o json | jq -r .phase)" = empty ]
     cp first.backup state/coordinator.backup
     emergency 'Recover from a backup'
-    tccpctl perimeter apply --closed state/manifest.signed.closed --yes --wait --timeout 5m
+    tccpctl perimeter apply --closed state/manifest.signed.closed --strict state/manifest.signed.strict \
+        --yes --wait --timeout 5m
     tccpctl site apply site.conf --wait
     closed_works tc1 n1
     closed_launch later

@@ -9,6 +9,8 @@
 . "$TOP_SRCDIR/tests/support/boots.sh"
 # shellcheck source=tests/system/closed_hosts/host_profile.bash
 . "$TOP_SRCDIR/tests/system/closed_hosts/host_profile.bash"
+# shellcheck source=demo/closed.sh
+. "$TOP_SRCDIR/demo/closed.sh"
 
 site_support=${BASH_SOURCE[0]}
 
@@ -59,6 +61,7 @@ member_machine()
     trap 'kill 0' EXIT
     while $is_on; do
         rm -rf trial records/mounted run/evidence/saved run/etc/tcd.conf
+        [ ! -e wiped ] || rm -rf wiped records/*
         [ ! -e next ] || mv next trial
         slot=$(cat trial 2>/dev/null || cat default)
         mcopy -n -i "drive@@$((1 + 128 * slot))M" ::/EFI/BOOT/BOOTX64.EFI booted.efi
@@ -109,6 +112,13 @@ tccpctl()
     perimeter_tool "$@"
 }
 
+operator()
+(
+    # shellcheck disable=SC1091  # site apply has written it
+    . ./operator.env
+    HOME=$perimeter "$programs/cli/tccpctl" "$@"
+)
+
 # site_begin COUNT: makes the keys, and a site file with so many members, from what `site init` writes.
 site_begin()
 {
@@ -136,7 +146,11 @@ site_begin()
 
 site_apply()
 {
-    tccpctl site apply site.conf --no-passphrase --yes -o json "$@" >outcome 2>failure
+    local status=0
+
+    tccpctl site apply site.conf --no-passphrase --yes -o json "$@" >outcome 2>failure || status=$?
+    cat failure >>failures
+    return $status
 }
 
 # waits_for CODE [OPTION...]: repeats `site apply` while it waits for hosts. CODE is null for a site that is complete.
@@ -186,14 +200,30 @@ site_found()
     done
     waits_for key-holders
     for name in "$@"; do
-        TCCP_HOSTS=$PWD/hosts tccpctl host evidence "$name" "evidence-$name" --identity operator.key
+        operator host evidence "$name" "evidence-$name"
     done
     for key in 1 2 3; do
         tccpctl ete inventory --key key-$key.pem --yes tpm-ca.pem evidence-*
     done
     round
     round
+    cp approval last.approval
     waits_for null
+}
+
+# guide HEADING: runs that procedure of closed-hosts.md after site.md's preparation for emergencies.
+guide()
+{
+    local commands
+
+    commands=$(closed_commands Emergencies site.md | sed 's/ tc2 tc3//' && closed_commands "$1")
+    cp -p key-?.pem* ete/
+    (
+        # shellcheck disable=SC2317  # for those commands
+        tccpctl() { HOME=$perimeter "$programs/cli/tccpctl" "$@" --yes; }
+        eval "$commands"
+    )
+    mv ete/key-* .
 }
 
 site_set()

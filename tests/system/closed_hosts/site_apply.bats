@@ -51,7 +51,17 @@ refused() {
     site_found tc1
     is_strict yes
     grep 'in strict mode from now on' screens
+    grep 'These hosts have a new TPM or firmware: tc1\.' failures
     grep -x 'needs-strict = true' client.conf
+}
+
+@test "a founding that was interrupted after its last step is completed" {
+    mv last.approval approval
+    cp approval state/pending
+    rm state/founded
+    waits_for null
+    is_strict yes
+    operator cluster backup first.backup --wait
 }
 
 @test "a month's update stays strict, in three rounds" {
@@ -59,6 +69,41 @@ refused() {
     month_continue allow withdraw endorse
     is_strict yes
     grep 'must be settled .* tc1 has not confirmed' screens
+}
+
+@test "the site is still strict after a recovery from a backup of an earlier manifest" {
+    only_with_all
+    operator host wipe tc1 --yes
+    cp first.backup state/coordinator.backup
+    guide 'Recover from a backup'
+    operator perimeter apply --closed state/manifest.signed.closed --strict state/manifest.signed.strict --yes --wait
+    waits_for null
+    is_strict yes
+}
+
+@test "after a succession, the hosts are updated to images that pin it" {
+    only_with_all
+    cp -p key-?.pem* ete/
+    tccpctl ete succeed --remove ete/key-3.pem.pub --key ete/key-1.pem --yes
+    tccpctl ete succeed --key ete/key-2.pem --yes
+    rm ete/key-*
+    cp ete/succession-1.signed .
+    operator perimeter show --text | awk '$1 == "version" { $3++ } 1' >manifest
+    challenge=$(tccpctl ete challenge -o name)
+    operator cluster request --addr relay:tc1 --challenge "$challenge" --out request --wait
+    for key in 1 2; do
+        tccpctl ete sign manifest --key key-$key.pem --yes
+    done
+    for key in 1 2; do
+        tccpctl ete endorse request --manifest manifest.signed --challenge "$challenge" --key key-$key.pem --yes
+    done
+    operator perimeter apply manifest.signed --endorsement request.endorsement --succession succession-1.signed \
+        --yes --wait
+    refused 'build-options: strict mode needs images that pin the latest succession'
+    sed -i "s/\"--nts-ca/\"--succession=$(tccpctl ete show ete -o json | jq -r .succession_pin)\", &/" site.conf
+    site_set version '"3"'
+    month_continue allow withdraw endorse
+    is_strict yes
 }
 
 @test "strict mode does not lapse by a missing key, but by strict = false" {
@@ -108,12 +153,16 @@ refused() {
     only_with_all
     another_site 3
     site_found tc1 tc2 tc3
+    sed '/^\[member tc3\]/,+1d' site.conf >fewer.conf
+    run -2 tccpctl site apply fewer.conf
+    [[ $output == *'tc3 keeps its copy of the seed'* ]]
     challenge=$(tccpctl ete challenge -o name)
     site_set version '"2"'
     round
     round
     process_end tc3
     waits_for key-holders --challenge "$challenge"
+    grep 'not all members work' failure
     refuses 'tc3 has not confirmed the last withdrawal' approve 1 --challenge "$challenge"
     site_set strict false
     round --challenge "$challenge"
