@@ -155,7 +155,7 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     case APPLY_ADD_DISK:
         return client_disk_add(session, &target, disk->name, disk->wanted_size, &attachment);
     case APPLY_ATTACH_DISK:
-        return client_disk_attach(session, &target, disk->name, &attachment);
+        return client_disk_attach(session, &target, disk->name, false, &attachment);
     case APPLY_GROW_DISK:
         return client_disk_resize(session, &target, disk->name, disk->wanted_size, &result);
     case APPLY_FIRST_BOOT:

@@ -107,7 +107,12 @@ OPTIONS(vm_disk_list_options) = {
     OPTIONS_END,
 };
 
-OPTIONS(vm_attach_options) = {IF_NEEDED_OPTION, OPTIONS_END};
+OPTIONS(vm_attach_options) = {
+    {"accept-rollback", 0, NULL,
+     "in strict mode, attach the disk although the coordinator may have forgotten its last writes"},
+    IF_NEEDED_OPTION,
+    OPTIONS_END,
+};
 OPTIONS(vm_detach_options) = {
     {"grace", 0, "DURATION",
      "how long a running guest has to release the disk, up to 5m (default: 30s)"},

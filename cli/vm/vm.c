@@ -18,6 +18,7 @@
 #include "lib/client/vm/migration_text.h"
 #include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/vm_disk_text.h"
+#include "lib/client/vm/vm_hints.h"
 #include "lib/protocol/vm/rescue_boot.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
@@ -260,6 +261,9 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     if (vm->rescue_image.len > 0) {
         remark_prepend(object, "rescue boot");
     }
+    if (vm->needs_consent && vm_has_ended(vm)) {
+        remark_prepend(object, "needs an owner's consent to start");
+    }
     if (vm->backup_overdue) {
         remark_prepend(object, "backup overdue");
     }
@@ -429,6 +433,10 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
     if (has_next) {
         value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
     }
+    if (!vm->disk_lasts && vm->needs_consent && vm_has_ended(vm)) {
+        value_set_string(object, "next", vm_hint_to_run(vm, vm->name).text);
+        return;
+    }
     value_set_string(object, "next", has_next ? vm->disk->next : NULL);
 }
 
@@ -496,6 +504,9 @@ OPTIONS(vm_migrate_options) = {
 };
 OPTIONS(vm_start_options) = {
     {"node", 0, "NODE", "run the VM on this node (default: the coordinator chooses)"},
+    {"accept-rollback", 0, NULL,
+     "in strict mode, start the VM although a crash, a rollback or a recovery of the coordinator "
+     "may have undone its last changes and writes"},
     {"rescue", 0, "DIR", "boot the sealed image in DIR once, with the VM's disks attached"},
     {"key-file", 0, "FILE", "the key of the rescue image (default: DIR/vm.key)"},
     {"location", 0, "URL",

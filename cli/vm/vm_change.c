@@ -125,6 +125,7 @@ static enum exit_code rescue_run(struct cli *cli)
         .node = option_value(cli, "node"),
         .needs_closed_hosts =
             setting_needs_host_profile(cli) && !option_is_set(cli, "allow-ordinary-hosts"),
+        .accepts_rollback = option_is_set(cli, "accept-rollback"),
     };
 
     if (target.if_needed) {
@@ -146,7 +147,9 @@ enum exit_code vm_start(struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
     OWN(vm_result) struct vm_result result = {0};
     const struct vm_target target = vm_target_of(cli);
-    const struct start_options options = {.node = option_value(cli, "node")};
+    const struct start_options options = {.node = option_value(cli, "node"),
+                                          .accepts_rollback =
+                                              option_is_set(cli, "accept-rollback")};
 
     if (option_is_set(cli, "rescue")) {
         return rescue_run(cli);
@@ -170,8 +173,8 @@ enum exit_code vm_resume_run(struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
     OWN(vm_result) struct vm_result result = {0};
     const struct vm_target target = vm_target_of(cli);
-    const struct start_options options = {option_value(cli, "node"),
-                                          option_is_set(cli, "accept-replay")};
+    const struct start_options options = {.node = option_value(cli, "node"),
+                                          .accepts_replay = option_is_set(cli, "accept-replay")};
     uint64_t grace_s = 0;
 
     CLI_TRY(option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s));

@@ -272,6 +272,8 @@ void admin_vm_disk_attach(struct admin_call *call)
                                  &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else if (vm && box_take(call, request->key_box, &command)) {
+        command.vm.accepts_rollback =
+            request->accept_rollback && registry_is_strict(admin_registry(call->session->admin));
         admin_change_vm(call, vm, &command);
     }
 }

@@ -130,6 +130,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->memory_size = vm->memory_size;
     item->changed_at_s = vm->changed_at_s;
     item->rollback_suspected_at_s = rollback_suspected_s(admin_registry(session->admin), &vm->disk);
+    item->needs_consent = rollback_needs_consent(admin_registry(session->admin), vm);
     item->detail = protobuf_string(observed.detail);
     /* The leader sees a lost connection long before the state shows a missed renewal. */
     if (observed.state == VM_RUNNING && !*item->detail && session->admin->node_server &&

@@ -11,6 +11,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/rescue_run.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
@@ -479,6 +480,15 @@ static enum status rescue_read(const Tccp__VmStart *request, struct command *com
     return STATUS_OK;
 }
 
+/* Whoever accepts that saved memory runs a second time also accepts the disks that go with it. */
+static bool accepts_rollback(const struct admin_call *call, const struct vm *vm)
+{
+    const Tccp__VmStart *request = call->request->vm_start;
+
+    return rollback_needs_consent(admin_registry(call->session->admin), vm) &&
+           (request->accept_rollback || (request->accept_replay && suspension_is_saved(vm)));
+}
+
 static void start_tried(void *argument, enum status status)
 {
     struct transfer *transfer = argument;
@@ -514,6 +524,7 @@ static void start_tried(void *argument, enum status status)
         destination = place_or_repeat(call, vm, destination);
     }
     if (destination) {
+        command.vm.accepts_rollback = accepts_rollback(call, vm);
         registry_rest_on_node(destination, &command.rests);
         transfer_propose(transfer, vm, destination, &command);
     } else {

@@ -306,6 +306,7 @@ LONG_TESTS += %D%/closed_hosts/host_update.bats
 
 # Closed members, without booting a host.
 TESTS += %D%/closed_hosts/closed_member.bats %D%/closed_hosts/rollback.bats
+LONG_TESTS += %D%/closed_hosts/rollback_strict.bats
 LONG_TESTS += %D%/closed_hosts/closed_members.bats
 check_PROGRAMS += tests/support/tools/member_init
 tests_support_tools_member_init_LDADD = $(LINK_TCD)

@@ -165,7 +165,8 @@ enum exit_code client_disk_add(struct client_session *session, const struct vm_t
 }
 
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
-                                  const char *word, struct attach_result *attachment)
+                                  const char *word, bool accepts_rollback,
+                                  struct attach_result *attachment)
 {
     const struct client_context *client = session_context(session);
     OWN(attach_job)
@@ -178,6 +179,7 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     struct refusal refusal = {0};
     enum status status;
 
+    attach.accept_rollback = accepts_rollback;
     CLIENT_TRY(job_begin(&job, goal.what));
     CLIENT_TRY(disk_look_up(session, word, job.vm.status, &disks, &disk));
     (void)snprintf(attachment->name, sizeof attachment->name, "%s", disk->name);

@@ -33,7 +33,8 @@ DEFINE_OWN_VALUE(attach_result, attach_result_free)
 enum exit_code client_disk_add(struct client_session *session, const struct vm_target *target,
                                const char *name, uint64_t size, struct attach_result *attachment);
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
-                                  const char *word, struct attach_result *attachment);
+                                  const char *word, bool accepts_rollback,
+                                  struct attach_result *attachment);
 /* A running guest has grace_ms to release the disk, and this always waits for the outcome. With 0,
  * a running VM is refused. */
 enum exit_code client_disk_detach(struct client_session *session, const struct vm_target *target,

@@ -170,6 +170,7 @@ enum exit_code client_vm_start_rescue(struct client_session *session,
     CLIENT_TRY(client_check(client, what, boot_seal(&owned, &source, location, &boot)));
     start.node = protobuf_string(request->node ?: "");
     start.rescue = protobuf_data(bytes_view(&boot));
+    start.accept_rollback = request->accepts_rollback;
     CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     if (!target->waits) {
         return EXIT_DONE;

@@ -18,6 +18,7 @@ struct rescue_start {
     const char *signed_by;   /* NULL: the caller */
     const char *node;        /* NULL: the coordinator chooses */
     bool needs_closed_hosts; /* even if the image is not reserved */
+    bool accepts_rollback;
 };
 
 /* First waits for a stop that is in progress. target->if_needed has no effect. */

@@ -27,10 +27,30 @@ static bool is_stopped(const Tccp__VmStatus *vm, UNUSED const void *argument)
            (vm_is_in(vm, WIRE_VM_STOPPED) || (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts));
 }
 
+/* Only a clean close tells the coordinator of the last write, and so makes the stop final. */
+static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    const struct named_vm *named = argument;
+    const Tccp__DiskState *state = vm->disk ? vm->disk->state : NULL;
+
+    *ret_is_over = vm_has_ended(vm);
+    if (*ret_is_over && state && state->writer != 0 && !state->closed) {
+        client_warn(named->client, "disk-not-closed",
+                    "%s has ended without closing its disk, so its last writes can still be lost, "
+                    "as in a power cut",
+                    vm->name);
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code client_vm_stop(struct client_session *session, const struct vm_target *target,
                               uint64_t grace_ms, struct vm_result *result)
 {
-    const struct vm_wait wait = {.until = "has ended", .is_over = vm_has_ended, .takes_end = true};
+    const struct vm_wait wait = {.until = "has ended",
+                                 .look = look_for_end,
+                                 .argument =
+                                     &(struct named_vm){session_context(session), target->word},
+                                 .takes_end = true};
     Tccp__VmStop stop = TCCP__VM_STOP__INIT;
     const struct vm_goal goal = {"stop the VM", ADMIN_REQUEST(vm_stop, &stop), &stop.vm, is_stopped,
                                  NULL};
@@ -218,6 +238,7 @@ static enum exit_code start_listed(struct client_session *session, const struct 
 
     start.node = protobuf_string(options->node ?: "");
     start.accept_replay = options->accepts_replay;
+    start.accept_rollback = options->accepts_rollback;
     CLIENT_TRY(vm_subject_of(client, "start the VM", vm, &result->subject));
     if (!target->if_needed || !is_started(vm, NULL)) {
         CLIENT_TRY(vm_start_prepare(session, target, result));

@@ -33,6 +33,7 @@ enum exit_code vm_start_prepare(struct client_session *session, const struct vm_
 struct start_options {
     const char *node;    /* NULL: the coordinator chooses */
     bool accepts_replay; /* of memory that was saved before a recovery */
+    bool accepts_rollback;
 };
 /* First waits for a stop or a suspension that is in progress. It resumes from saved memory. */
 enum exit_code client_vm_start(struct client_session *session, const struct vm_target *target,

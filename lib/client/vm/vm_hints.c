@@ -59,6 +59,11 @@ struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
     if (disk_prevents_start(vm)) {
         return phrase_of("it cannot start yet: `tccpctl vm get %s` says what its disk needs", word);
     }
+    if (vm->needs_consent && (vm_has_ended(vm) || vm->stop_pending)) {
+        return phrase_of("its last changes may be lost: an owner starts it with `tccpctl vm start "
+                         "%s --accept-rollback`",
+                         word);
+    }
     if (vm_has_ended(vm) || vm->stop_pending) {
         return phrase_of("`tccpctl vm start %s` starts it", word);
     }

@@ -16,6 +16,7 @@
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/rescue_run.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -141,6 +142,7 @@ enum refusal_code recovery_suspect_rollback(struct registry *registry,
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (vm->state != VM_DELETED) {
             vm_backups_doubt(vm);
+            rollback_call_off(registry, vm);
             suspension_suspect_rollback(registry, vm);
         }
     }

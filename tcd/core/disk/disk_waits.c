@@ -6,6 +6,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 
 #include <inttypes.h>
@@ -48,6 +49,11 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
 /* What follows once nothing is in the way. */
 static struct disk_wait next_step(const struct registry *registry, const struct vm *vm)
 {
+    if (rollback_needs_consent(registry, vm) && !suspension_is_in_doubt(registry, vm)) {
+        return say("its last changes may be lost: an owner starts it with `vm start %s "
+                   "--accept-rollback`",
+                   vm->name.text);
+    }
     if (suspension_ends_by_itself(vm)) {
         return say("it resumes by itself");
     }
@@ -134,7 +140,8 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
                          placement_reasons(registry, &demand, NULL, 0, names_nodes).text,
                          next_step(registry, vm).text);
     }
-    if (vm->lost_with_node && vm->policy.may_restart && !pending_is_to_restart(registry, vm)) {
+    if (vm->lost_with_node && vm->policy.may_restart && !pending_is_to_restart(registry, vm) &&
+        !rollback_needs_consent(registry, vm)) {
         return say("it waits for a node that may still hold a copy of it; `vm start %s` does "
                    "without that copy's memory",
                    vm->name.text);

@@ -384,6 +384,10 @@ enum refusal_code second_disk_attach(struct registry *registry, const struct com
 
     TRY_VERDICT(second_disk_check_attach(registry, command));
     ASSERT(disk);
+    TRY_VERDICT(rollback_check_attach(registry, vm, disk));
+    if (command->vm.accepts_rollback) {
+        rollback_accept_disk(registry, disk);
+    }
     attach(registry, disk, vm, command->vm.key_box);
     disk_note_aside(registry, disk);
     return REFUSAL_NONE;

@@ -8,6 +8,7 @@
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 
 struct list {
@@ -182,6 +183,9 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
     const struct node *owner = registry_node(registry, vm->owner.node);
     const struct node *peer = registry_node(registry, vm->peer.node);
 
+    if (rollback_needs_consent(registry, vm)) {
+        return false;
+    }
     if (suspension_ends_by_itself(vm)) {
         return !(peer && peer->registration.live);
     }

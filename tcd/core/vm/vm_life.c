@@ -161,6 +161,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     struct refusal refusal;
 
     TRY_VERDICT(rescue_run_check_start(registry, vm, command));
+    TRY_VERDICT(rollback_check_start(registry, vm));
     demand.boots_rescue = command->vm.rescue.size > 0;
     if (vm->forgotten_policy_number != 0) {
         return state_refuse(registry, REFUSAL_POLICY_OUTDATED,
@@ -229,6 +230,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
     vm->release_count++;
     restart_note(registry, vm, command);
+    rollback_accept_vm(registry, vm);
     ownership_note_action(registry, vm, ACTION_START);
     disk_restart(registry, vm);
     suspension_start(vm);
@@ -242,6 +244,9 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
         audit_number(registry, "saved-generation", suspension_generation(vm));
     }
     rescue_run_audit(registry, vm);
+    if (command->vm.accepts_rollback) {
+        audit_number(registry, "accepts-rollback", 1);
+    }
     if (vm->detail[0]) {
         audit_text(registry, "detail", vm->detail);
     }
@@ -285,6 +290,10 @@ enum refusal_code vm_launched(struct registry *registry, const struct command *c
     vm->measurement = command->vm.measurement;
     vm->proof = command->vm.proof;
     suspension_confirm_run(vm);
+    /* A start that was called off may still get this far. */
+    if (!vm->stop_requested) {
+        rollback_accept_vm(registry, vm);
+    }
     vm_note(registry, vm, VM_RUNNING);
     audit_digest(registry, "measurement", &vm->measurement);
     audit_digest(registry, "proof", &vm->proof);
@@ -492,6 +501,7 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     }
     if (disk_readopt(registry, vm)) {
         vm_decide(registry, vm, VM_LAUNCHING);
+        rollback_call_off(registry, vm);
     } else {
         vm_decide(registry, vm,
                   vm->state == VM_LOST || vm->state == VM_PAUSED ? VM_RESUMING : vm->state);

@@ -11,6 +11,7 @@
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rescue_run.h"
+#include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/keys/former_seeds.h"
 #include "tcd/reconcile/base/record_map.h"
@@ -498,9 +499,10 @@ void key_release_request_proof(struct key_release *keys, const struct vm *vm)
 bool key_release_confirm_run(struct key_release *keys, const struct vm *vm)
 {
     const struct key_record *record = record_map_find(keys->records, &vm->id);
+    const bool is_in_doubt = vm->suspension.doubt == DOUBT_LAST_RUN ||
+                             rollback_needs_consent(context_registry(keys->context), vm);
 
-    if (vm->suspension.doubt != DOUBT_LAST_RUN || vm->state != VM_RUNNING ||
-        (record && record->order.attempted_ms != 0)) {
+    if (!is_in_doubt || vm->state != VM_RUNNING || (record && record->order.attempted_ms != 0)) {
         return false;
     }
     key_release_request_proof(keys, vm);

@@ -46,7 +46,7 @@ void key_release_repeat(struct key_release *keys, const struct vm *vm, const str
 /* Has the node prove again that it runs the VM, which it does in answer to a new order. */
 void key_release_request_proof(struct key_release *keys, const struct vm *vm);
 /* After a suspected rollback, a new proof shows that the guest still runs, so that its next
- * suspension needs no consent. Each leader asks once. Returns true while it has yet to ask. */
+ * start or resume needs no consent. Each leader asks once. Returns true while it has yet to ask. */
 bool key_release_confirm_run(struct key_release *keys, const struct vm *vm);
 
 /* The result is never NULL, and reflects later releases too. This schedules a visit. */

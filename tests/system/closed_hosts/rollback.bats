@@ -103,6 +103,23 @@ resumes() {
     [[ $output != *warning* ]]
 }
 
+@test "a new client sees the rollback in the proof of an older VM, and one of release 0.4 still gets its proof" {
+    local old=$TOP_BUILDDIR/releases/6cb373a0/build/cli/tccpctl
+
+    resumes
+    rm -r .local/state/tccp
+    customer user enroll --wait
+    run -0 --separate-stderr customer vm proof get web --wait -q -o json
+    [ "$(jq -r .rollback <<<"$output")" = suspected ]
+    [ "$(jq -r .rollback_suspected_at <<<"$output")" = "$(customer vm get web -o json | jq -r .rollback_suspected_at)" ]
+    [[ $stderr == *"web may have lost changes"* ]]
+    if [ -x "$old" ]; then
+        tool=$old customer vm proof get image/web.launch
+        [ "$(customer vm proof verify image/web.proof -o json | jq -r '.[0].rollback')" = unknown ]
+    fi
+    customer vm suspend web --wait
+}
+
 @test "a clean restart raises no suspicion, unless the log is shorter than at the stop" {
     process_end tc1
     cp -a tc1/drive stopped

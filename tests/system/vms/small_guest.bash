@@ -2,7 +2,7 @@
 # to boot. Sourced after support.bash.
 # shellcheck shell=bash disable=SC2154  # support.bash sets perimeter
 
-# small_guest_build idle|busy|counter|writer|filler|sender FILE: makes a raw disk.
+# small_guest_build idle|busy|counter|writer|filler|sender|booter FILE: makes a raw disk.
 small_guest_build()
 {
     as --32 "$TOP_SRCDIR/tests/system/vms/small_guest.s" -o "$2.o" &&

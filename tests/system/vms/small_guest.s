@@ -1,12 +1,13 @@
 # The guests of small_guest.bash. The linker sets "behavior" to one of the global labels.
         .code16
-        .globl  idle, busy, counter, writer, filler, sender
+        .globl  idle, busy, counter, writer, filler, sender, booter
         .set    pit_channel_0, 0x40
         .set    pit_channel_1, 0x41
         .set    pit_command, 0x43
         .set    pit_ticks_per_ms, 1193
         .set    serial_port, 0x3f8
         .set    page_size, 4096
+        .set    boot_count, 0x8000
         xor     %ax, %ax
         mov     %ax, %ds
         sti
@@ -91,12 +92,37 @@ poll:   mov     $0xe4, %al              # The top bit of its status is set when 
         jz      poll
         jmp     burst
 
+# It counts its boots on its disk, prints the count, and powers itself off at the third.
+booter: mov     $0x4200, %ax            # The BIOS reads from the first disk.
+        mov     $0x80, %dl
+        mov     $boot_packet, %si
+        int     $0x13
+        incb    boot_count
+        mov     $0x4300, %ax
+        int     $0x13
+        mov     boot_count, %al
+        add     %al, last_digit
+        mov     $text, %si
+        mov     $text_end - text, %cx
+        mov     $serial_port, %dx
+        rep outsb
+        cmp     $3, %al
+        jne     idle
+        mov     $0x5307, %ax            # APM turns all devices off.
+        mov     $1, %bx
+        mov     $3, %cx
+        int     $0x15
+        jmp     idle
+
 # The processor ignores the first descriptor, so it holds the table's limit and address.
 descriptors:
         .word   15, descriptors, 0, 0
 flat:   .quad   0x008f93000000ffff
 # One sector, which begins with the text, goes behind the boot sector.
 packet: .word   16, 1, text, 0
+        .quad   1
+boot_packet:
+        .word   16, 1, boot_count, 0
         .quad   1
 text:   .ascii  "count 00000"
 last_digit:

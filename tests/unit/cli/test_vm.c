@@ -184,7 +184,8 @@ static void make_proof(struct proof_fixture *fixture, uint64_t generation, struc
 {
     const struct scope scope = {fixture->perimeter->root.id, EPOCH};
     const struct signer signer = signer_of_key(fixture->perimeter->tc_sign);
-    struct launch_report report = {.leaf_index = 0, .tree_size = 1, .development = true};
+    struct launch_report report = {
+        .leaf_index = 0, .tree_size = 1, .development = true, .rollback_excluded = true};
     struct startup_measurement measurement = {.configuration = sha256(view_string("machine"))};
     OWN(bytes) struct bytes measured = {0}, signed_report = {0};
     struct merkle_proof inclusion = {.count = 0};
@@ -290,6 +291,17 @@ TEST_WITH(a_proof_is_refused_where_anything_kept_is_another, set_up, tear_down)
     bytes_free(&record->bundle);
     record->bundle = perimeter_test_bundle(fixture->perimeter, 1, EPOCH + 1);
     assert_refused(prove(fixture, &refusal), refusal, REFUSAL_BAD_SIGNATURE);
+}
+
+TEST_WITH(a_proof_rules_out_no_rollback_without_the_key_holders_statement, set_up, tear_down)
+{
+    struct proof_fixture *fixture = *state;
+    struct launch_verdict verdict;
+
+    assert_ok(launch_record_prove(&fixture->record, &fixture->perimeter->root.id,
+                                  VIEW_OF_ARRAY(fixture->key), bytes_view(&fixture->proof),
+                                  &verdict, NULL));
+    assert_false(verdict.report.rollback_excluded);
 }
 
 TEST_WITH(a_proof_of_an_older_generation_is_refused, set_up, tear_down)

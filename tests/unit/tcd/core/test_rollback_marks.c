@@ -62,3 +62,108 @@ TEST(a_recovery_counts_as_a_rollback_but_a_handover_does_not)
     assert_done(recovery);
     assert_int_equal(suspected_s(VM), TICKET_EXPIRED_S);
 }
+
+/* --- consent --- */
+
+static const char *start_by(unsigned actor, bool accepts_rollback)
+{
+    struct command command = OF_VM_AT(COMMAND_RESTART_AUTHORIZED, SHARING);
+
+    command.vm.accepts_rollback = accepts_rollback;
+    return fixture_try_as(&fixture, actor, command);
+}
+
+static void run_strictly(void)
+{
+    fixture_make_strict(&fixture);
+    run_on(SHARING);
+}
+
+TEST(in_strict_mode_each_rollback_needs_an_owners_consent_to_a_start)
+{
+    run_strictly();
+    for (int round = 0; round < 2; round++) {
+        stop_cleanly();
+        (void)suspect_rollback();
+        assert_string_equal(start_by(FIXTURE_OPERATOR, true), "not-authorized");
+        assert_string_equal(start_by(FIXTURE_ALICE, false), "wrong-state");
+        assert_says(waits_for(false), "--accept-rollback");
+        assert_string_equal(start_by(FIXTURE_ALICE, true), "none");
+        fixture_bring_up(&fixture, VM);
+    }
+    stop_cleanly();
+    assert_string_equal(start_by(FIXTURE_OPERATOR, false), "none");
+    assert_int_not_equal(suspected_s(VM), 0);
+}
+
+TEST(only_a_vm_that_has_proved_to_run_since_the_rollback_restarts_by_itself)
+{
+    run_strictly();
+    run_other_on(SHARING);
+    (void)suspect_rollback();
+    assert_done(fixture_vm_command(&fixture, COMMAND_LAUNCHED, OTHER_VM));
+    fence(SHARING);
+    assert_done(fixture_vm_command(&fixture, COMMAND_VM_FENCED, OTHER_VM));
+    assert_true(pending_is_to_restart(fixture.registry, fixture_vm(&fixture, OTHER_VM)));
+    assert_false(pending_is_to_restart(fixture.registry, vm()));
+    assert_verdict(OF_VM_AT(COMMAND_RESTART_AUTHORIZED, ALSO_SHARING), "not-authorized");
+}
+
+TEST(a_suspicion_calls_off_a_start_that_was_under_way)
+{
+    run_strictly();
+    stop_cleanly();
+    assert_string_equal(start_by(FIXTURE_OPERATOR, false), "none");
+    (void)suspect_rollback();
+    assert_string_equal(pending_names(), "stop@0");
+    /* Even a node that has carried it out does not replace the consent. */
+    fixture_bring_up(&fixture, VM);
+    assert_string_equal(pending_names(), "stop@0");
+    assert_true(rollback_needs_consent(fixture.registry, vm()));
+}
+
+TEST(a_start_that_its_node_brings_back_after_a_rollback_is_called_off)
+{
+    run_strictly();
+    stop_cleanly();
+    assert_string_equal(start_by(FIXTURE_OPERATOR, false), "none");
+    fence(SHARING);
+    (void)suspect_rollback();
+    fixture_register(&fixture, SHARING);
+    assert_done(OF_VM(COMMAND_VM_READOPTED));
+    assert_string_equal(pending_names(), "stop@0");
+}
+
+TEST(a_running_vm_gets_an_older_disk_only_with_consent)
+{
+    struct command attach;
+
+    fixture_make_strict(&fixture);
+    run_with_data_on(SHARING);
+    detach_data();
+    run_other_on(SHARING);
+    assert_done(of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA));
+    (void)suspect_rollback();
+    assert_null(data()->vm);
+    assert_done(fixture_vm_command(&fixture, COMMAND_LAUNCHED, OTHER_VM));
+    attach = of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA);
+    assert_refusal(attach, "wrong-state", "--accept-rollback");
+    attach = of_disk_on(COMMAND_DISK_ATTACHED, OTHER_VM, DATA);
+    attach.vm.accepts_rollback = true;
+    assert_done(attach);
+    assert_false(rollback_needs_consent(fixture.registry, fixture_vm(&fixture, OTHER_VM)));
+}
+
+TEST(a_stopped_vm_that_gets_an_older_disk_needs_consent_to_start)
+{
+    fixture_make_strict(&fixture);
+    run_with_data_on(SHARING);
+    detach_data();
+    (void)suspect_rollback();
+    assert_string_equal(start_by(FIXTURE_ALICE, true), "none");
+    fixture_bring_up(&fixture, VM);
+    stop_cleanly();
+    assert_done(OF_DISK(COMMAND_DISK_ATTACHED, DATA));
+    assert_string_equal(start_by(FIXTURE_ALICE, false), "wrong-state");
+    assert_string_equal(start_by(FIXTURE_ALICE, true), "none");
+}
