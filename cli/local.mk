@@ -142,6 +142,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/perimeter_commands.h \
 	%D%/perimeter/perimeter_draft.c \
 	%D%/perimeter/perimeter_online.c \
+	%D%/perimeter/predecessor_review.c %D%/perimeter/predecessor_review.h \
 	%D%/perimeter/signing.c %D%/perimeter/signing.h \
 	%D%/perimeter/tpm_review.c %D%/perimeter/tpm_review.h \
 	%D%/perimeter/withdrawal_review.c %D%/perimeter/withdrawal_review.h \

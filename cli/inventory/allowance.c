@@ -45,6 +45,29 @@ bool allowance_has_image(const struct allowance *allowance, const struct digest 
     return false;
 }
 
+/* The manifest itself lists TPMs, CAs and member images, so no unexplained policy can hide one. */
+bool allowance_excludes(const struct allowance *allowance, const Tccp__Inventory *inventory,
+                        size_t index)
+{
+    const Tccp__InventoryEntry *entry = inventory->entries[index];
+    const bool is_listed = entry->kind == INVENTORY_KIND(TPM) ||
+                           entry->kind == INVENTORY_KIND(CA) ||
+                           (entry->kind == INVENTORY_KIND(IMAGE) &&
+                            inventory_image(entry).identity.role == IMAGE_MEMBER);
+
+    return allowance->roles[index] == 0 && (is_listed || !allowance->is_partial);
+}
+
+/* A lenient derivation goes on after a policy that it cannot explain. */
+static enum status tolerated(struct derivation *derivation, enum status status)
+{
+    if (status == STATUS_REFUSED && derivation->request->is_lenient) {
+        derivation->result.is_partial = true;
+        return STATUS_OK;
+    }
+    return status;
+}
+
 /* --- entries --- */
 
 static size_t need_index(const struct inventory *inventory, const struct hardware_need *need)
@@ -79,6 +102,9 @@ static enum status need_satisfy(void *context, const struct hardware_need *need)
 
     objection->kind = need->kind;
     if (index == derivation->inventory->message->n_entries) {
+        if (request->is_lenient) {
+            return STATUS_OK;
+        }
         objection->cause = OBJECTION_UNKNOWN;
         return refuse(&objection->refusal, REFUSAL_NOT_CLOSED,
                       "%s has the %s %s, which is not in your inventory", need->user,
@@ -86,7 +112,7 @@ static enum status need_satisfy(void *context, const struct hardware_need *need)
                       inventory_value_text(need->kind, need->value, false).text);
     }
     entry = derivation->inventory->message->entries[index];
-    if (entry->withdrawn_in != 0 &&
+    if (entry->withdrawn_in != 0 && !request->is_lenient &&
         !(request->is_signed && request->manifest->version < entry->withdrawn_in)) {
         objection->cause = OBJECTION_WITHDRAWN;
         objection->withdrawn = entry;
@@ -356,15 +382,19 @@ static enum status policy_allow(struct derivation *derivation, const struct mani
         if (policy->references[i].staged) {
             continue;
         }
-        TRY(set_open(derivation->inventory, &policy->references[i].digest, &set,
-                     derivation->objection));
+        TRY(tolerated(derivation, set_open(derivation->inventory, &policy->references[i].digest,
+                                           &set, derivation->objection)));
+        if (!set) {
+            continue;
+        }
         if (digest_is_zero(&set->host_profile)) {
             ordinary_count++;
             continue;
         }
         closed_count++;
-        TRY(set_allow(derivation, set));
-        TRY(hardware_needs_of_set(set, &visitor, &derivation->objection->refusal));
+        TRY(tolerated(derivation, set_allow(derivation, set)));
+        TRY(tolerated(derivation,
+                      hardware_needs_of_set(set, &visitor, &derivation->objection->refusal)));
     }
     for (size_t i = 0; i < manifest->node_count; i++) {
         derivation->result.ordinary_node_count +=
@@ -383,7 +413,7 @@ static enum status derivation_run(struct derivation *derivation)
                       "the manifest is for development");
     }
     TRY(derivation_begin(derivation));
-    TRY(members_allow(derivation));
+    TRY(tolerated(derivation, members_allow(derivation)));
     for (size_t i = 0; i < manifest->policy_count; i++) {
         TRY(policy_allow(derivation, &manifest->policies[i]));
     }

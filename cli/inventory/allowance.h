@@ -19,6 +19,9 @@ struct allowance_request {
     uint64_t first_closed_epoch; /* All epochs since this one have been closed. */
     /* The manifest has been signed before, so withdrawals by later versions do not count. */
     bool is_signed;
+    /* Other keys have signed it, and the caller only asks which known entries it allows. What is
+     * unknown or withdrawn is no reason to refuse. */
+    bool is_lenient;
 };
 
 /* It is valid until an entry is added to its inventory. */
@@ -27,6 +30,7 @@ struct allowance {
     size_t image_count;
     struct closed_image *images;
     size_t ordinary_node_count; /* These nodes may boot something that is not a closed image. */
+    bool is_partial;            /* A lenient derivation has met a policy that it cannot explain. */
 };
 void allowance_free(struct allowance *allowance);
 DEFINE_OWN_VALUE(allowance, allowance_free)
@@ -59,6 +63,9 @@ WARN_UNUSED enum status allowance_check_image(const struct allowance_request *re
                                               const struct image_identity *identity,
                                               struct refusal *ret_refusal);
 
+/* Whether it is certain that the manifest does not allow the entry with this index. */
+bool allowance_excludes(const struct allowance *allowance, const Tccp__Inventory *inventory,
+                        size_t index);
 bool allowance_has_image(const struct allowance *allowance, const struct digest *digest);
 /* Whether the members' policy names one of the inventory's images for its epoch. */
 bool allowance_names_member_image(const struct inventory *inventory,

@@ -196,6 +196,14 @@ void inventory_restore(Tccp__InventoryEntry *entry)
     entry->withdrawn_in = 0;
 }
 
+void inventory_retire(Tccp__InventoryEntry *entry, uint64_t version)
+{
+    if (entry->roles != 0 && entry->withdrawn_in == 0) {
+        entry->withdrawn_in = version;
+    }
+    entry->roles = 0;
+}
+
 /* --- images --- */
 
 enum status inventory_add_image(struct inventory *inventory, struct view file, const char *source,
@@ -334,8 +342,8 @@ enum status inventory_record(struct inventory *inventory, const struct manifest 
     for (size_t i = 0; i < inventory->message->n_entries; i++) {
         Tccp__InventoryEntry *entry = inventory->message->entries[i];
 
-        if (entry->roles != 0 && roles[i] == 0 && entry->withdrawn_in == 0) {
-            entry->withdrawn_in = manifest->version;
+        if (roles[i] == 0) {
+            inventory_retire(entry, manifest->version);
         }
         entry->roles = roles[i];
     }

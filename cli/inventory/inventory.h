@@ -51,6 +51,8 @@ struct closed_image inventory_image(const Tccp__InventoryEntry *entry);
 /* No later manifest may allow the entry. The present one can still be endorsed. */
 void inventory_withdraw(const struct inventory *inventory, Tccp__InventoryEntry *entry);
 void inventory_restore(Tccp__InventoryEntry *entry);
+/* Records that this version of the manifest no longer allows the entry. */
+void inventory_retire(Tccp__InventoryEntry *entry, uint64_t version);
 
 void inventory_keep_set(struct inventory *inventory, struct view set);
 /* Returns an empty view if the set is not kept. */

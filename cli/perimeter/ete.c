@@ -278,6 +278,7 @@ OPTIONS(ete_approve_options) = {
     {"backup", 0, "FILE", "test your share with this backup, instead of the approval's"},
     {"allow-behind", 0, NULL, "as for `ete endorse`"},
     {"adopt", 0, NULL, "first trust the TPMs and firmware of the manifest in force, once"},
+    {"allow-unseen", 0, NULL, "as for `ete sign`"},
     {"unpack", 0, "DIR", "only write the file's parts to DIR, so that you can read them"},
     OPTIONS_END,
 };
@@ -301,6 +302,9 @@ OPTIONS(ete_sign_options) = {
     KEY_OPTION,
     ROOT_OPTION,
     {"previous", 0, "FILE", "show the changes from this manifest, which is the current one"},
+    {"allow-unseen", 0, NULL,
+     "in strict mode, sign although a manifest that you have not seen may have withdrawn "
+     "something"},
     REVIEW_OPTIONS,
     {"out", 0, "FILE", "write the signed manifest to this file (default: MANIFEST.signed)"},
     OPTIONS_END,

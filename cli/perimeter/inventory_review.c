@@ -5,6 +5,7 @@
 #include "cli/perimeter/firmware_review.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/perimeter_commands.h"
+#include "cli/perimeter/predecessor_review.h"
 
 #include "lib/client/base/files.h"
 #include "lib/predict/pe_image.h"
@@ -237,6 +238,7 @@ enum exit_code inventory_review_derive(struct inventory_review *review)
         allowance_derive(&review->inventory, &review->request, &review->allowance, &objection);
 
     CLI_TRY(inventory_review_object(review, status, &objection));
+    CLI_TRY(predecessor_review(review));
     for (size_t i = 0; i < review->allowance.image_count; i++) {
         const struct closed_image *image = &review->allowance.images[i];
         const size_t index =

@@ -1,5 +1,6 @@
 /*
- * Two of three key holders sign manifests that the operator drafts freely (cli/inventory/allowance.h).
+ * Two of three key holders sign manifests that the operator drafts freely (cli/inventory/allowance.h and
+ * cli/perimeter/predecessor_review.h).
  *
  * Claims:
  * - Whatever a manifest allows was supplied by each of its signers, and their screens say that it is allowed.
@@ -24,7 +25,7 @@
 #define STAYS 6       /* Adding a withdrawn entry again does not restore it. */
 #define MAJORITY 7    /* Any two groups of signers have a key in common. */
 #define NO_RIVAL 8    /* A key signs one manifest of each version. */
-#define PREDECESSOR 9 /* A key also records the withdrawals of the manifest before, which it may have skipped. */
+#define PREDECESSOR 9 /* A key also heeds the withdrawals of the manifest before, which it may have skipped. */
 #define COMPLETE 10   /* That manifest has all its signatures, */
 #define ADJACENT 11   /* and no version lies between the two. */
 #define NO_PROBE 12   /* This is no rule. Its variant shows that a restored entry can return. */
@@ -109,7 +110,7 @@ inline review(k, allows, before_allows) {
     (is_complete(before(before_allows), before_allows) || !rule(COMPLETE) || !rule(PREDECESSOR)) && has_turn(k) ->
     n = before(before_allows);
     if
-    :: rule(PREDECESSOR) && n >= last_version[k] && !before_allows -> withdraw(k, n)
+    :: rule(PREDECESSOR) && n >= last_version[k] && !before_allows && allows -> withdraw(k, n)
     :: else
     fi;
     derived = allows && is_examined && !checked[k];

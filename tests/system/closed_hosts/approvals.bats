@@ -130,6 +130,72 @@ draft() {
     [ "$(sign 1 -o json | jq -r '.withdrawn[].id')" = "$(perimeter_identity n2 ek)" ]
 }
 
+# signed_by KEY KEY [OPTION...]: completes the manifest, and keeps it as VERSION.signed in the keys' directory.
+signed_by() {
+    sign "$1" "${shown[@]}" "${@:3}"
+    sign "$2" "${shown[@]}" "${@:3}"
+    cp manifest.signed "$keys/$(awk '$1 == "version" { print $3 }' manifest).signed"
+}
+
+three_keys() {
+    local key
+
+    for key in 2 3; do
+        cp -p "ete/key-$key.pem" "$keys"
+        cp "$keys/key-1.pem.inventory" "$keys/key-$key.pem.inventory"
+    done
+}
+
+@test "what other keys have withdrawn does not return through a key that skipped that manifest" {
+    local what
+
+    three_keys
+    draft 1 "1 2" node-{1,2}-plain.policy node-2-other.policy
+    signed_by 1 2
+    draft 2 2 node-2-plain.policy
+    sed -i '/^node n2 /,/^}/d' manifest
+    signed_by 2 3 --previous "$keys/1.signed"
+
+    # Key 3 has never allowed image 1, and key 1 has never stopped allowing it.
+    draft 3 "1 2" node-{1,2}-plain.policy node-2-other.policy
+    sign 3 "${shown[@]}" --previous "$keys/2.signed"
+    for _ in 1 2 3 4 5 6; do
+        run sign 1 --previous "$keys/2.signed"
+        [ "$status" != 0 ] || break
+        [[ $output == *"withdrawn from version 2 on, by other key holders"* ]]
+        what+=$(grep 'it allows' <<<"$output")
+        refuses "withdrawn from version 2 on" sign 1
+        inventory 1 --restore "$(grep -oP -- '--restore \K\w+' <<<"$output")"
+    done
+    [[ $status == 0 && $output == *"Newly allowed:"*"member image 1 ("* ]]
+    [[ $what == *"member image 1"* && $what == *"node image 1"* && $what == *TPM* && $what == *"PCR 0"* ]]
+}
+
+@test "a holder is warned when the manifest before is withheld, incomplete or cannot be checked" {
+    local previous
+
+    three_keys
+    draft 1 "1 2" node-{1,2}-plain.policy
+    signed_by 1 2
+    draft 2 "1 2" node-2-other.policy
+    sign 2 "${shown[@]}"
+    cp manifest.signed "$keys/incomplete"
+    sign 3 "${shown[@]}"
+    cp manifest.signed "$keys/2.signed"
+    cp -a "$keys" "$keys.before"
+
+    for previous in '' 1.signed incomplete 2.signed; do
+        cp -a "$keys.before/." "$keys"
+        draft 3 "1 2" node-1-plain.policy
+        run -0 sign 1 ${previous:+--previous "$keys/$previous"}
+        if [ "$previous" = 2.signed ]; then
+            [[ $output == *"a policy that you cannot check, so it may have withdrawn the node image 1 ("* ]]
+        else
+            [[ $output == *"you have not been shown version 2 with all signatures"* ]]
+        fi
+    done
+}
+
 @test "an image that is not a plain build is refused until the holder names each deviation" {
     mkdir -p images/4
     image_deviations=lock:ab,add:cd image_make images/4/member.efi member 4
@@ -174,10 +240,15 @@ draft() {
     python3 -B "$scripts/approval_sequences.py" "${TCCP_SEED:-1}" 40
 }
 
+@test "when any two of three keys sign, nothing withdrawn returns unless a holder restores it or is warned" {
+    python3 -B "$scripts/approval_signers.py" "${TCCP_SEED:-1}" 12
+}
+
 @test "the same holds at every place in an approval, and for more seeds" {
     only_with_all
     for seed in 2 3 4; do
         python3 -B "$scripts/approval_mutations.py" $seed all
         python3 -B "$scripts/approval_sequences.py" $seed 300
+        python3 -B "$scripts/approval_signers.py" $seed 150
     done
 }

@@ -33,6 +33,14 @@ setup_file() {
 setup() {
     load_support
     cd "$perimeter" || return
+
+    # In strict mode, a key has to see the manifest in force.
+    # shellcheck disable=SC2317  # the tests call it
+    sign() {
+        inventory_begin "$1"
+        perimeter_step perimeter_ctl perimeter show --out in-force
+        perimeter_tool ete sign manifest --previous in-force --key "ete/key-$1.pem" --yes "${@:2}"
+    }
 }
 
 # draft VERSION IMAGE...
@@ -88,13 +96,23 @@ mode() {
     [ ! -e ete/succession-1.signed ]
 }
 
+@test "it refuses a manifest unless it has seen the one before with all signatures" {
+    draft 4 member.efi
+    refuses 'not been shown version 3 with all signatures' perimeter_tool ete sign manifest --key ete/key-1.pem --yes
+    draft 6 member.efi
+    refuses 'not been shown versions 4 to 5' sign 1
+    [ ! -e manifest.signed ]
+}
+
 @test "after a succession, the endorsement is extended only once the images pin it" {
     perimeter_ctl perimeter show --closed former.closed --strict former.strict
     perimeter_tool ete new-key ete/key-4.pem --no-passphrase
     perimeter_tool ete succeed --remove ete/key-3.pem.pub --add ete/key-4.pem.pub --key ete/key-1.pem --yes
     perimeter_tool ete succeed --key ete/key-2.pem --yes
     draft 4 member.efi
-    sign 1
+    # The manifest in force has a signature of the retired key.
+    refuses 'add --allow-unseen' sign 1
+    sign 1 --allow-unseen
     sign 4 --image member.efi --closed former.closed --strict-statement former.strict
     renewal_ask tc1 request
     endorse 1
