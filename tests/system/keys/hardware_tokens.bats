@@ -7,8 +7,8 @@ module=/usr/lib/softhsm/libsofthsm2.so
 
 load_support() {
     bats_require_minimum_version 1.5.0
-    # shellcheck source=tests/system/recovery/cluster_backup.bash
-    . "$TOP_SRCDIR/tests/system/recovery/cluster_backup.bash"
+    # shellcheck source=tests/system/keys/custody.bash
+    . "$TOP_SRCDIR/tests/system/keys/custody.bash"
     unset XDG_STATE_HOME XDG_CONFIG_HOME
     tokens=$BATS_FILE_TMPDIR
     export SOFTHSM2_CONF=$tokens/softhsm2.conf
@@ -72,9 +72,21 @@ setup_file() {
         printf 'secret-pin-%s\r\n' $holder >"$tokens/pin-$holder"
     done
     closed_make 1
+    cd "$perimeter" || return
+    sed -i '/^development/d' ./*/*.conf
+    # The keys forget the development manifest, and found a closed epoch.
+    for holder in 1 2 3; do
+        : >"$(directory $holder)/key.ledger"
+        cp ete/perimeter.root "$(directory $holder)"
+    done
+    epoch_prepare 1 tc1
     closed_start tc1
-    perimeter_bootstrap
+    perimeter_local tc1 cluster bootstrap --out request --wait
+    endorse 1
+    endorse 2
+    perimeter_local tc1 cluster bootstrap --endorsement request.endorsement --wait
     perimeter_enroll
+    perimeter_ctl perimeter apply --closed request.endorsement.closed --yes --wait
     perimeter_ctl cluster backup "$perimeter/saved"
 }
 
@@ -97,11 +109,7 @@ setup() {
     refute grep -rl 'secret-pin' "$perimeter"
 }
 
-@test "the root lies in the key's directory, and the token opens its share" {
-    fails 4 "$(directory 1)/perimeter.root" ctl ete check saved --key "$(uri 1)"
-    for holder in 1 2 3; do
-        cp ete/perimeter.root "$(directory $holder)"
-    done
+@test "the token opens its share of a backup" {
     run -0 ctl ete check saved --key "$(bare 1)" --passphrase-file "$tokens/pin-1"
     [[ $output == *"your key opens its share"* ]]
 }
@@ -196,7 +204,7 @@ END
     GNUTLS_PIN=secret-pin-3 p11tool --provider $module --login --batch --delete 'pkcs11:token=holder-3;type=private'
     ctl ete new-key stranger.pem --no-passphrase
     p11 3 --write --load-privkey stranger.pem --label root --id "$id"
-    fails 3 'cannot sign' ctl ete sign manifest --key "$(uri 3)" --out mismatched --yes
+    fails 3 'cannot sign' ctl ete succeed --threshold 3 --key "$(uri 3)" --out mismatched --yes
     [ ! -e mismatched ]
 
     # This key may not derive, and that says nothing about the backup.
@@ -206,12 +214,38 @@ END
     mv "$tokens/store.before" "$tokens/store"
 }
 
+@test "a token's key verifies the members' TPMs" {
+    local verify=(ctl ete verify tc1.request --manifest manifest.signed --key "$(uri 1)" --yes -o json)
+
+    perimeter_local tc1 cluster request --challenge "$(ctl ete challenge -o name)" --out tc1.request --wait
+    perimeter_local tc1 cluster unlock "$("${verify[@]}" | jq -r '.locked[0]')"
+    [ "$("${verify[@]}" | jq .complete)" = true ]
+    grep '^verified 1 ' "$(directory 1)/key.ledger"
+}
+
 @test "two tokens recover the coordinator from a backup" {
     wipe tc1
+    image_boot tc1 member.efi
     closed_start tc1
-    is_ordered tc1 saved
+    asks tc1 saved
+    releases 1
+    releases 2
     [ "$(restores tc1 -o json | jq .era)" = 1 ]
-    grep '^recovery 1 ' "$(directory 3)/key.ledger"
+    grep '^recovery 1 ' "$(directory 2)/key.ledger"
+}
+
+@test "an approval is checked against the images and the inventory in the key's directory" {
+    closed_manifest 2 members.policy
+    PYTHONPATH=$TOP_SRCDIR/tests/system/closed_hosts python3 -B - >approval <<'END'
+import sys
+from approval_messages import encode
+parts = {"format": [1], "manifest": [open("manifest", "rb").read()], "variant": [b"vm"], "member_versions": [b"1"]}
+sys.stdout.buffer.write(encode("Approval", parts))
+END
+    fails 4 "there is no $(directory 1)/images/1/member.efi" ctl ete approve approval --key "$(uri 1)" --yes
+    install -D member.efi "$(directory 1)/images/1/member.efi"
+    [ "$(ctl ete approve approval --key "$(uri 1)" --yes -o json | jq .signatures)" = 1 ]
+    [ -s "$(directory 1)/key.inventory" ]
 }
 
 @test "tokens sign a succession that replaces one of them" {
