@@ -87,6 +87,7 @@ member_boot() {
 next_manifest() {
     local epoch=${perimeter_epoch:-1}
 
+    perimeter_step perimeter_ctl perimeter show --out in-force
     closed_manifest "$1" "members$epoch.policy" node.policy "${@:2}"
     sed -i -e "/^member tc$((3 - epoch)) /,/^}/d" -e '/^node n3 /,/^}/d' manifest
     rm -f manifest.signed.*
@@ -199,7 +200,7 @@ proves() {
 @test "every later manifest needs its own statement" {
     perimeter_ctl cluster backup coordinator.backup
     next_manifest 4
-    holders sign
+    holders sign --previous in-force
     mv manifest.signed.strict withheld
     refuses "needs the .strict file" apply
     refuses "another manifest" perimeter_ctl perimeter apply manifest.signed --strict first.strict
@@ -233,7 +234,7 @@ proves() {
 
 @test "after a lapse no proof is strict, and no statement ends the lapse" {
     next_manifest 5
-    holders sign --lapse
+    holders sign --lapse --previous in-force
     apply
     mode_is lapsed
     [ "$(perimeter_json 'any(.problems[]; .code == "strict-lapsed")' status)" = true ]
@@ -248,7 +249,7 @@ proves() {
 @test "a rotation needs the statement, and makes only newer VMs strict" {
     perimeter_epoch=2
     next_manifest 6
-    holders sign
+    holders sign --previous in-force
     member_boot tc2 2
     rotation_begin --to "unix:$perimeter/tc2/sock" --wait
     rm request.endorsement*
