@@ -32,9 +32,9 @@ site_describe() {
 
 # Starts the site's NTS server, which is the chronyd of its first images. With -x, it leaves this machine's clock alone.
 site_time_serve() {
-    local root=$PWD/images/1/member.root libraries=$PWD/images/1/member.root/usr/lib/x86_64-linux-gnu
+    local tree=$PWD/images/1/member.root libraries=$PWD/images/1/member.root/usr/lib/x86_64-linux-gnu
 
-    process_start nts "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries" "$root/usr/sbin/chronyd" \
+    process_start nts "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries" "$tree/usr/sbin/chronyd" \
         -x -d -4 -u root 'local stratum 1' "allow $closed_subnet" "bindaddress $closed_subnet.1" 'cmdport 0' \
         'bindcmdaddress /' "pidfile $PWD/nts.pid" 'ntsprocesses 0' \
         "ntsservercert $PWD/nts.pem" "ntsserverkey $PWD/nts.key"
