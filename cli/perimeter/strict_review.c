@@ -52,11 +52,11 @@ static enum exit_code statement_adopt(const struct closed_review *closed,
     return EXIT_DONE;
 }
 
-static struct strict_facts facts_of(const struct closed_review *closed,
+static struct signer_facts facts_of(const struct closed_review *closed,
                                     const struct confirmations *confirmations)
 {
     const struct allowance *allowance = &closed->inventory.allowance;
-    struct strict_facts facts = {.ledger = bytes_view(&closed->ledger),
+    struct signer_facts facts = {.ledger = bytes_view(&closed->ledger),
                                  .root = &closed->signing->files.root,
                                  .manifest = closed->manifest,
                                  .images = allowance->images,
@@ -75,7 +75,7 @@ static struct strict_facts facts_of(const struct closed_review *closed,
 
 static void outcome_show(const struct strict_review *review, const struct cli *cli)
 {
-    const struct strict_facts *facts = &review->facts;
+    const struct signer_facts *facts = &review->facts;
 
     if (review->mode == STRICT_LAPSED) {
         client_alert(&cli->client, "strict-lapsed",
@@ -186,7 +186,7 @@ static enum exit_code copies_note(const struct seed_copies *copies,
 }
 
 /* Once no image has an older pin, the time for updating the hosts is over. */
-static enum exit_code pin_note(const struct strict_facts *facts, const struct closed_review *closed)
+static enum exit_code pin_note(const struct signer_facts *facts, const struct closed_review *closed)
 {
     const struct succession_pin pin = root_pin(facts->root);
 

@@ -8,7 +8,7 @@
 
 struct strict_review {
     enum strict_mode mode;
-    struct strict_facts facts;
+    struct signer_facts facts;
     struct strict_objection pending; /* It has to be settled before the endorsement is extended. */
     char path[PATH_MAX];
 };

@@ -120,12 +120,12 @@ struct seed_copies seed_copies_find(struct view ledger, const struct manifest *m
 
 /* --- the statement --- */
 
-static bool ledger_says(const struct strict_facts *facts, enum ledger_kind kind)
+static bool ledger_says(const struct signer_facts *facts, enum ledger_kind kind)
 {
     return ledger_has(facts->ledger, kind, facts->manifest->epoch, NULL);
 }
 
-enum strict_mode strict_mode_known(const struct strict_facts *facts)
+enum strict_mode strict_mode_known(const struct signer_facts *facts)
 {
     if (facts->adopted == STRICT_LAPSED || ledger_says(facts, LEDGER_LAPSED)) {
         return STRICT_LAPSED;
@@ -133,7 +133,7 @@ enum strict_mode strict_mode_known(const struct strict_facts *facts)
     return ledger_says(facts, LEDGER_STRICT) ? STRICT_ON : facts->adopted;
 }
 
-enum strict_mode strict_mode_default(const struct strict_facts *facts)
+enum strict_mode strict_mode_default(const struct signer_facts *facts)
 {
     const enum strict_mode known = strict_mode_known(facts);
 
@@ -145,7 +145,7 @@ static struct strict_objection objection_of(struct refusal refusal, const char *
     return (struct strict_objection){refusal, hint, false};
 }
 
-static struct strict_objection images_objection(const struct strict_facts *facts,
+static struct strict_objection images_objection(const struct signer_facts *facts,
                                                 uint64_t succession_min)
 {
     for (size_t i = 0; i < facts->image_count; i++) {
@@ -164,7 +164,7 @@ static struct strict_objection images_objection(const struct strict_facts *facts
     return (struct strict_objection){0};
 }
 
-static struct strict_objection hosts_objection(const struct strict_facts *facts)
+static struct strict_objection hosts_objection(const struct signer_facts *facts)
 {
     struct refusal refusal;
 
@@ -182,7 +182,7 @@ static struct strict_objection hosts_objection(const struct strict_facts *facts)
     return images_objection(facts, ledger_highest(facts->ledger, LEDGER_PINNED));
 }
 
-static struct strict_objection epoch_objection(const struct strict_facts *facts)
+static struct strict_objection epoch_objection(const struct signer_facts *facts)
 {
     const enum strict_mode known = strict_mode_known(facts);
 
@@ -210,7 +210,7 @@ static struct strict_objection epoch_objection(const struct strict_facts *facts)
     return (struct strict_objection){0};
 }
 
-static struct strict_objection pending_objection(const struct strict_facts *facts)
+static struct strict_objection pending_objection(const struct signer_facts *facts)
 {
     for (size_t i = 0; facts->has_seed && i < facts->manifest->member_count; i++) {
         if (!facts->copies.is_retired[i]) {
@@ -224,7 +224,7 @@ static struct strict_objection pending_objection(const struct strict_facts *fact
     return images_objection(facts, facts->root->succession);
 }
 
-struct strict_objection strict_objection_find(const struct strict_facts *facts,
+struct strict_objection strict_objection_find(const struct signer_facts *facts,
                                               enum strict_mode mode)
 {
     const struct manifest *manifest = facts->manifest;

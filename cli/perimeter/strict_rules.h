@@ -41,7 +41,7 @@ struct digest seed_copies_boot(const struct pcr_policy *policy, unsigned pcr, si
 struct digest seed_copies_member(const struct manifest *manifest, size_t index);
 
 /* What a key knows when it is asked to sign. */
-struct strict_facts {
+struct signer_facts {
     struct view ledger;
     const struct perimeter_root *root;
     const struct manifest *manifest;
@@ -55,9 +55,9 @@ struct strict_facts {
 };
 
 /* The mode of the manifest's epoch, as far as the key knows. */
-enum strict_mode strict_mode_known(const struct strict_facts *facts);
+enum strict_mode strict_mode_known(const struct signer_facts *facts);
 /* The mode that the key signs unless it is asked for another. */
-enum strict_mode strict_mode_default(const struct strict_facts *facts);
+enum strict_mode strict_mode_default(const struct signer_facts *facts);
 
 struct strict_objection {
     struct refusal refusal; /* Its code is REFUSAL_NONE if there is no objection. */
@@ -66,7 +66,7 @@ struct strict_objection {
 };
 
 /* `mode` is STRICT_ON or STRICT_LAPSED. */
-struct strict_objection strict_objection_find(const struct strict_facts *facts,
+struct strict_objection strict_objection_find(const struct signer_facts *facts,
                                               enum strict_mode mode);
 
 #endif

@@ -19,7 +19,7 @@ struct holder {
     struct manifest_policy policy;
     struct manifest_member members[MEMBER_COUNT];
     struct manifest manifest;
-    struct strict_facts facts;
+    struct signer_facts facts;
 };
 
 static void entry_add(struct holder *holder, const char *kind, uint64_t number, struct digest what)
