@@ -9,6 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     OWN(manifest_facts) struct manifest_facts *facts = NULL;
     struct endorsement_facts endorsement;
     struct succession_facts succession;
+    struct strict_facts strict;
 
     if (manifest_facts_parse(document, &facts) == STATUS_OK) {
         ASSERT(facts->member_count <= CORE_MEMBER_COUNT_MAX &&
@@ -20,5 +21,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (succession_facts_parse(document, &succession) == STATUS_OK) {
         ASSERT(succession.number != 0);
     }
+    (void)!strict_facts_parse(document, &strict);
     return 0;
 }
