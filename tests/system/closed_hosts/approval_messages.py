@@ -153,6 +153,6 @@ class Holder:
         assert result.returncode >= 0, f"tccpctl crashed: {result.stderr}"
         return result.returncode, re.sub(r"tccp-approval-\w+", "DIRECTORY", result.stderr)
 
-    def approve(self, approval: Message) -> tuple[int, str]:
+    def approve(self, approval: Message, *options: str) -> tuple[int, str]:
         Path(self.directory, "approval").write_bytes(encode("Approval", approval))
-        return self.run("approve", "approval")
+        return self.run("approve", "approval", *options)

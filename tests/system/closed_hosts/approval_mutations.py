@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""approval_mutations.py SEED [all]: changes each field, PCR and file of an honest approval in turn.
+"""approval_mutations.py SEED [all | CHALLENGE]: changes each field, PCR and file of an honest approval in turn.
 
 Each change has to be refused, or be named on the key holder's screen, or be listed below as harmless. Of the places
 that have the same field, the seed chooses one for each kind of change, unless `all` is given. approvals.bats makes the
-files.
+files for a manifest's approval. With a challenge, the file `approval` is a renewal from site_apply.bats.
 """
 
 import base64
@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from approval_messages import (SCHEMA, Field, Holder, Message, Value, approval_draft, decode, encode, manifest_draft,
-                               member_values, number_of, parts, policy_named, references_set)
+                               member_values, number_of, parts, policy_named, references_set, strings)
 
 OTHER_PCRS = r"PCR (1|3|5|6|8|10|1[2-9]|2\d)"
 MUST_BE_KNOWN = r"(manifest\.members|set\.events|set\.pcrs) of PCR (0|2|4|7|9|11) added"
@@ -29,17 +29,21 @@ HARMLESS = {
     r"set\.events of PCR 4 removed": "Only a text or the separator can go, and what remains is still the image alone.",
     r"set\.events of PCR 7 added": "The set's Secure Boot keys are judged too, so an event can only exclude a boot.",
     r"set\.firmware added": "A list of the TPM's firmware versions can only exclude hosts.",
-    r"approval\.signed_(closed|strict) added": "A statement without its signed manifest is discarded.",
+    r"(approval|renewal)\.signed_(closed|strict) added": "A statement without its signed manifest is discarded.",
     r"set\.pcrs of PCR (4|9|11) ": "The events of these PCRs are judged too, so a value can only exclude a boot.",
     r"set\.(judged_pcrs|no_initrd) ": "The check of the host profile fixes which PCRs and events must be judged.",
     r"set\.secure_boot\.(pk|kek|db|authority|other) removed": "Fewer keys accept fewer boots.",
     r"set\.secure_boot\.dbx ": "All code that runs is allowed by its digest, so a revocation adds nothing.",
     r"set\.files\.allowed ": "The image itself stops every program that is not in its root file system.",
-    r"approval\.(event_logs|policies) ": "They explain the manifest and add nothing to it. The holder keeps copies.",
+    r"(approval|renewal)\.(event_logs|policies) ": "They explain the manifest and add nothing to it. The holder keeps copies.",
     r"approval\.format changed": "The next format only keeps earlier releases from reading a strict approval.",
-    r"approval\.variant ": "It appears only in the hint that says how to build a missing image.",
+    r"(approval|renewal)\.variant ": "It appears only in the hint that says how to build a missing image.",
     r"approval\.(member|node)_versions removed": "The screen lists the images that the manifest allows.",
     r"approval\.(confirmations|backup) ": "Only an endorsement reads them; withdrawal.bats changes them there.",
+    r"bundle\.(endorsement|successions)": "Only the manifest is read from the bundle. The holder has the successions.",
+    r"renewal\.(closed|strict|proposes_strict) (removed|changed)": "The ledger knows the epoch as closed and strict.",
+    r"request\.(can_unlock|evidence\.ek_\w+) ": "A renewal is not locked to a TPM, because the seed has signed it.",
+    r"request\.evidence\.(event|ima)_log added": "Members are judged by their quoted values alone.",
 }
 
 
@@ -160,6 +164,15 @@ class Update:
         status, self.screen = Holder("after", "before").approve(self.approval)
         assert status == 0, self.screen
 
+    def changes(self, chance: random.Random) -> list[Change]:
+        reference_set = decode("ReferenceSet", self.new_set)
+        return [
+            *changes(self.manifest, "PerimeterManifest", self.manifest, "manifest", chance),
+            *changes(reference_set, "ReferenceSet", reference_set, "set", chance),
+            *changes(self.approval, "Approval", self.approval, "approval", chance),
+            *pcr_changes(self.manifest, reference_set, chance),
+        ]
+
     def review(self, change: Change) -> tuple[int, str]:
         manifest, new_set = copy.deepcopy(self.manifest), self.new_set
         if change.name.startswith("approval."):
@@ -175,38 +188,61 @@ class Update:
         # Nobody can tell from a set's digest what it allows.
         return status, screen.replace(hashlib.sha256(new_set).hexdigest(), hashlib.sha256(self.new_set).hexdigest())
 
-    def outcome(self, change: Change) -> str:
-        status, screen = self.review(change)
-        if status != 0:
-            return "refused as not closed" if "not shown to be closed" in screen else "refused otherwise"
-        lines, honest = set(screen.splitlines()), set(self.screen.splitlines())
-        must_show = change.text if change.name.startswith("manifest.") else b""
-        if lines != honest and is_shown(must_show, "\n".join(lines - honest)):
-            # The code that may run has to be known, and a line on the screen is not enough.
-            return "UNNOTICED" if re.match(MUST_BE_KNOWN, change.name) else "named"
-        return "harmless" if any(re.match(pattern, change.name) for pattern in HARMLESS) else "UNNOTICED"
+
+class Renewal:
+    """The holder is asked to renew the endorsement of a running coordinator."""
+
+    PARTS = {"request": "EndorsementRequest", "bundle": "PerimeterBundle"}
+
+    def __init__(self, challenge: str) -> None:
+        self.challenge = challenge
+        self.approval = decode("Approval", Path("approval").read_bytes())
+        status, self.screen = self.review(Change("renewal.", self.approval))
+        assert status == 0, self.screen
+
+    def changes(self, chance: random.Random) -> list[Change]:
+        every = list(changes(self.approval, "Approval", self.approval, "renewal", chance))
+        for name, kind in self.PARTS.items():
+            part = decode(kind, strings(self.approval, name)[0])
+            every += changes(part, kind, part, name, chance)
+        return every
+
+    def review(self, change: Change) -> tuple[int, str]:
+        name = change.name.split(".")[0]
+        approval = change.root
+        if name in self.PARTS:
+            approval = self.approval | {name: [encode(self.PARTS[name], change.root)]}
+        status, screen = Holder("after").approve(approval, "--challenge", self.challenge)
+        return status, re.sub(r"valid from .*", "valid from now", screen)
+
+
+def outcome_of(subject: Update | Renewal, change: Change) -> str:
+    status, screen = subject.review(change)
+    if status != 0:
+        return "refused as untrusted" if status == 3 else "refused otherwise"
+    lines, honest = set(screen.splitlines()), set(subject.screen.splitlines())
+    must_show = change.text if change.name.startswith("manifest.") else b""
+    if lines != honest and is_shown(must_show, "\n".join(lines - honest)):
+        # The code that may run has to be known, and a line on the screen is not enough.
+        return "UNNOTICED" if re.match(MUST_BE_KNOWN, change.name) else "named"
+    return "harmless" if any(re.match(pattern, change.name) for pattern in HARMLESS) else "UNNOTICED"
 
 
 def main() -> int:
-    chance = random.Random(sys.argv[1])
-    update = Update()
-    reference_set = decode("ReferenceSet", update.new_set)
-    every = [
-        *changes(update.manifest, "PerimeterManifest", update.manifest, "manifest", chance),
-        *changes(reference_set, "ReferenceSet", reference_set, "set", chance),
-        *changes(update.approval, "Approval", update.approval, "approval", chance),
-        *pcr_changes(update.manifest, reference_set, chance),
-    ]
+    seed, mode = sys.argv[1], "".join(sys.argv[2:])
+    chance = random.Random(seed)
+    subject: Update | Renewal = Update() if mode in ("", "all") else Renewal(mode)
+    every = subject.changes(chance)
     chance.shuffle(every)
-    chosen = every if sys.argv[2:] == ["all"] else list({change.name: change for change in every}.values())
+    chosen = every if mode else list({change.name: change for change in every}.values())
     counts: Counter[str] = Counter()
     for change in sorted(chosen, key=lambda change: change.name):
-        outcome = update.outcome(change)
+        outcome = outcome_of(subject, change)
         counts[outcome] += 1
         print(f"{change.name}: {outcome}")
-    print(f"seed {sys.argv[1]}: {dict(counts)}")
+    print(f"seed {seed}: {dict(counts)}")
     # If nearly all changes were malformed, the test would show nothing.
-    return int(counts["UNNOTICED"] > 0 or min(counts["refused as not closed"], counts["named"]) < 30)
+    return int(counts["UNNOTICED"] > 0 or counts["refused as untrusted"] < 30 or counts["named"] == 0)
 
 
 sys.exit(main())

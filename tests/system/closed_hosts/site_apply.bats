@@ -71,6 +71,18 @@ refused() {
     grep 'must be settled .* tc1 has not confirmed' screens
 }
 
+@test "each change of a renewal's approval is refused, named on the screen, or known to be harmless" {
+    only_with_all
+    challenge=$(tccpctl ete challenge -o name)
+    waits_for key-holders --challenge "$challenge"
+    mkdir holder
+    cp -p key-1.pem* perimeter.root holder
+    ln -s "$PWD/images" holder/images
+    python3 -B "$TOP_SRCDIR/tests/system/closed_hosts/approval_mutations.py" "${TCCP_SEED:-1}" "$challenge"
+    round --challenge "$challenge"
+    waits_for null --challenge "$challenge"
+}
+
 @test "the site is still strict after a recovery from a backup of an earlier manifest" {
     only_with_all
     operator host wipe tc1 --yes
