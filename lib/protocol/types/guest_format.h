@@ -47,6 +47,8 @@ enum guest_feature {
     FEATURE_RESCUE = GUEST_VERSION_INTEGRITY,       /* nodes boot rescue images, from format 2 on */
     FEATURE_UNPLUG = GUEST_VERSION_INTEGRITY,       /* nodes detach disks from any running VM */
     FEATURE_BACKUPS = GUEST_VERSION_INTEGRITY,      /* nodes upload backups of any VM */
+    /* Its launch came at a command level at which closed members record suspected rollbacks. */
+    FEATURE_ROLLBACK_RECORD = GUEST_VERSION_INTEGRITY,
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

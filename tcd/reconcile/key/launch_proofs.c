@@ -227,9 +227,8 @@ static void report_add_version_1(const struct reconcile_context *context, const 
     const struct registry *registry = context_registry(context);
 
     report->rollback_suspected_s = rollback_suspected_s(registry, &vm->disk);
-    /* This format shows that the members have recorded their suspicions since the launch. */
     report->rollback_excluded = report->closed_hosts && report->rollback_suspected_s == 0 &&
-                                vm->guest_version >= GUEST_VERSION_INTEGRITY;
+                                guest_format_has(vm->guest_version, FEATURE_ROLLBACK_RECORD);
     report->strict = report->closed_hosts && vm_keys_are_strict(vm) &&
                      consensus_strict_mode(context->consensus) == STRICT_ON;
 }
