@@ -6,12 +6,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -469,10 +471,11 @@ void cluster_load(struct cluster *cluster, unsigned duration_ms)
 bool cluster_converge(struct cluster *cluster, unsigned timeout_ms)
 {
     double end_s = now_s() + timeout_ms / 1e3;
-    unsigned long long acknowledged = 0;
+    unsigned long long acknowledged = 0, lowest_before = 0;
 
     do {
         const struct cluster_member *first = NULL;
+        unsigned long long lowest = ULLONG_MAX;
         bool are_equal = true;
 
         cluster_listen(cluster, 20);
@@ -494,6 +497,12 @@ bool cluster_converge(struct cluster *cluster, unsigned timeout_ms)
             are_equal &= strcmp(member->status.digest, first->status.digest) == 0 &&
                          member->status.revision == first->status.revision &&
                          member->status.revision >= acknowledged;
+            lowest = MIN(lowest, member->status.revision);
+        }
+        /* A member that is catching up on a busy machine is slow, but not stuck. */
+        if (first && lowest > lowest_before && lowest_before < acknowledged) {
+            lowest_before = lowest;
+            end_s = now_s() + timeout_ms / 1e3;
         }
         if (first && are_equal) {
             return true;

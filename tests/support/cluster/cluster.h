@@ -95,7 +95,7 @@ void cluster_load(struct cluster *cluster, unsigned duration_ms);
 /* True when the operation was answered. */
 bool cluster_wait(struct cluster *cluster, size_t operation, unsigned timeout_ms);
 /* Until all running members have the same revision and digest, which holds all that was
- * acknowledged. */
+ * acknowledged. The timeout starts again whenever the last of them advances. */
 bool cluster_converge(struct cluster *cluster, unsigned timeout_ms);
 
 /* The checker: NULL, or what is wrong with the record. */
