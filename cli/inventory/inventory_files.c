@@ -244,6 +244,8 @@ static enum exit_code certificates_add(const struct cli *cli, const char *path, 
     for (size_t i = 0; i < list.count; i++) {
         const struct digest digest = sha256(list.items[i]);
 
+        note(cli, "%s: the certificate %s calls itself\n  %s", path,
+             hex_short(digest_view(&digest)).text, certificate_subject(list.items[i]).text);
         (void)inventory_add(inventory, INVENTORY_KIND(CA), digest_view(&digest), path);
     }
     return EXIT_DONE;
@@ -284,7 +286,8 @@ struct value *inventory_entry_describe(const Tccp__InventoryEntry *entry)
     const char *state = entry->roles != 0 ? "allowed" : "known";
 
     value_set_string(object, "id", inventory_value_text(entry->kind, value, true).text);
-    value_set_string(object, "short_id", inventory_value_text(entry->kind, value, false).text);
+    value_set(object, "short_id",
+              value_format("%.16s", inventory_value_text(entry->kind, value, true).text));
     value_set_string(object, "kind", inventory_kind_name(entry->kind));
     value_set_string(object, "state", entry->withdrawn_in != 0 ? "withdrawn" : state);
     value_set_string(object, "source", entry->source);

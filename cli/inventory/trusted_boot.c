@@ -1,5 +1,8 @@
 #include "cli/inventory/trusted_boot.h"
 
+#include <limits.h>
+#include <stdio.h>
+
 /* Some firmware starts PCR 0 from another value than zero, which a reference set does not show. */
 static struct digest events_value(struct view log, unsigned pcr)
 {
@@ -65,7 +68,13 @@ enum status trusted_boot_add_code(const struct trusted_boot *boot, struct invent
 enum status trusted_boot_add_keys(const struct trusted_boot *boot, struct inventory *inventory,
                                   struct refusal *ret_refusal)
 {
+    static const char *const pin_names[SECURE_BOOT_PIN_COUNT] = {[SECURE_BOOT_PK] = "PK",
+                                                                 [SECURE_BOOT_KEK] = "KEK",
+                                                                 [SECURE_BOOT_DB] = "db",
+                                                                 [SECURE_BOOT_AUTHORITY] = "signer",
+                                                                 [SECURE_BOOT_OTHER] = "other"};
     OWN(secure_boot_policy) struct secure_boot_policy learned = {0};
+    char source[PATH_MAX];
     struct pcr_bank replayed;
 
     TRY(replay(boot, PCR_SECURE_BOOT, &replayed, ret_refusal));
@@ -74,9 +83,10 @@ enum status trusted_boot_add_keys(const struct trusted_boot *boot, struct invent
         return refuse(ret_refusal, REFUSAL_SECURE_BOOT, "the firmware is in debug mode");
     }
     for (unsigned pin = 0; pin < SECURE_BOOT_PIN_COUNT; pin++) {
+        (void)snprintf(source, sizeof source, "%s (%s)", boot->source, pin_names[pin]);
         for (size_t i = 0; i < learned.pins[pin].count; i++) {
             (void)inventory_add(inventory, INVENTORY_KIND(SECURE_BOOT_KEY),
-                                digest_view(&learned.pins[pin].digests[i]), boot->source);
+                                digest_view(&learned.pins[pin].digests[i]), source);
         }
     }
     (void)inventory_add(inventory, INVENTORY_KIND(SECURE_BOOT_STATE),

@@ -3,12 +3,14 @@
 #include "cli/common/output.h"
 #include "cli/inventory/inventory_text.h"
 #include "cli/perimeter/firmware_review.h"
+#include "cli/perimeter/hardware_token.h"
 #include "cli/perimeter/inventory_review.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
 
-#include "lib/client/base/files.h"
+#include "lib/base/protobuf.h"
+#include "lib/settings/user_key.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -21,7 +23,7 @@ enum { ID_LENGTH_MIN = 8 };
 static enum exit_code deviation_add(const struct cli *cli, const char *word,
                                     struct inventory *given)
 {
-    bool is_word = *word && strlen(word) < IMAGE_DEVIATION_SIZE;
+    bool is_word = strchr(word, ':') && strlen(word) < IMAGE_DEVIATION_SIZE;
 
     for (const char *at = word; *at; at++) {
         is_word &= *at > ' ' && *at <= '~' && *at != ',';
@@ -41,6 +43,9 @@ static enum exit_code additions_read(const struct cli *cli, struct inventory *gi
     struct tpm_name ek;
 
     for (size_t i = 0; (text = argument_at(cli, i)); i++) {
+        CLI_TRY(inventory_file_add(cli, text, given));
+    }
+    for (size_t i = 0; (text = option_value_at(cli, "image", i)); i++) {
         CLI_TRY(inventory_file_add(cli, text, given));
     }
     for (size_t i = 0; (text = option_value_at(cli, "secure-boot-keys", i)); i++) {
@@ -280,9 +285,9 @@ enum exit_code ete_inventory(struct cli *cli)
 
     cli->client.quiet &= cli->assume_yes;
     CLI_TRY(signing_key_path(cli, key_path));
-    /* A misspelled key must not get an inventory of its own. A token's key has no file. */
-    if (strcmp(key_path, option_value(cli, "key")) == 0 && !file_exists(key_path)) {
-        return report(cli, EXIT_NOT_FOUND, "", "there is no key %s", key_path);
+    /* A wrong file must not get an inventory of its own. */
+    if (!hardware_token_is_uri(option_value(cli, "key"))) {
+        CLI_TRY(user_key_check(&cli->client, key_path));
     }
     if (manifest_path && (option_is_set(cli, "withdraw") || option_is_set(cli, "restore"))) {
         return report_usage(cli, "--adopt cannot be combined with --withdraw or --restore");

@@ -254,7 +254,9 @@ enum exit_code ete_sign(struct cli *cli)
     CLI_TRY(
         cli_check(cli, "compare the manifests", manifest_diff(before, file.manifest, &changes)));
     warnings_add(warnings, file.manifest);
-    CLI_TRY(policies_review(cli, file.manifest, before, warnings));
+    CLI_TRY(policies_review(cli, file.manifest, before,
+                            review.inventory.inventory.message->reference_sets,
+                            review.inventory.inventory.message->n_reference_sets, warnings));
     if (changes.size) {
         note(cli, "%s:", before ? "Changes" : "The whole manifest");
         note_lines(cli, bytes_view(&changes));

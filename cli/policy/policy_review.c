@@ -2,6 +2,7 @@
 
 #include "cli/policy/policy_file.h"
 
+#include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/policy/policy_lint.h"
@@ -151,11 +152,18 @@ void warnings_note(const struct cli *cli, const struct value *warnings)
 }
 
 enum exit_code policies_review(const struct cli *cli, const struct manifest *manifest,
-                               const struct manifest *before, struct value *warnings)
+                               const struct manifest *before, const ProtobufCBinaryData *kept,
+                               size_t kept_count, struct value *warnings)
 {
     OWN(shown_sets) struct shown_sets shown = {0};
 
     CLI_TRY(shown_load(cli, &shown));
+    for (size_t i = 0; i < kept_count && shown.count < SHOWN_COUNT_MAX; i++) {
+        if (reference_set_open(protobuf_view(kept[i]), &shown.sets[shown.count], NULL) ==
+            STATUS_OK) {
+            shown.count++;
+        }
+    }
     for (size_t i = 0; i < manifest->policy_count; i++) {
         const struct manifest_policy *policy = &manifest->policies[i];
 

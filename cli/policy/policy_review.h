@@ -20,10 +20,11 @@ void warnings_note(const struct cli *cli, const struct value *warnings);
 
 /*
  * Adds a sentence to the list for each thing. Reference sets are looked at themselves, in the files
- * that --with names (compiled, or the texts of policies); one that is not among them is said to be
+ * that --with names (compiled, or the texts of policies) and in `kept`; any other is said to be
  * unseen. A file that cannot be read is reported. `before` may be NULL.
  */
 enum exit_code policies_review(const struct cli *cli, const struct manifest *manifest,
-                               const struct manifest *before, struct value *warnings);
+                               const struct manifest *before, const ProtobufCBinaryData *kept,
+                               size_t kept_count, struct value *warnings);
 
 #endif

@@ -770,7 +770,9 @@ static enum exit_code context_write(const struct site *site)
         }
     }
     writer_format(&text, "}\nneeds-host-profile = true\n");
-    if (site_strict_in_force() == STRICT_ON) {
+    /* A copy that is handed out before the founding must not lack the requirement. */
+    if (site_strict_in_force() == STRICT_ON ||
+        (site_wants_strict(site) && !*site_recall("founded").text)) {
         writer_format(&text, "needs-strict = true\n");
     }
     CLI_TRY(cli_check(site->cli, "write client.conf", text.status));

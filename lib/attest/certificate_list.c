@@ -102,6 +102,18 @@ enum status certificate_list_parse(struct certificate_list *list, struct view in
     return of_pem == STATUS_NOT_FOUND ? of_der : of_pem;
 }
 
+struct certificate_subject certificate_subject(struct view der)
+{
+    struct certificate_subject subject = {""};
+    OWN_X509 X509 *certificate = ek_x509_of(der);
+
+    if (certificate) {
+        (void)X509_NAME_oneline(X509_get_subject_name(certificate), subject.text,
+                                sizeof subject.text);
+    }
+    return subject;
+}
+
 const char *certificate_list_error(enum status status)
 {
     return status == STATUS_NOT_FOUND   ? "is no certificate in DER form or in PEM"

@@ -21,6 +21,12 @@ DEFINE_OWN_VALUE(certificate_list, certificate_list_free)
  * STATUS_TOO_LARGE. What came before a failure stays in the list.
  */
 WARN_UNUSED enum status certificate_list_parse(struct certificate_list *list, struct view input);
+/* The subject of a certificate in a list, in printable ASCII. Anybody can choose any subject. */
+struct certificate_subject {
+    char text[256];
+};
+struct certificate_subject certificate_subject(struct view der);
+
 /* What a failure says of the input, to follow its name: "is no certificate ...". */
 const char *certificate_list_error(enum status status);
 

@@ -159,19 +159,36 @@ static enum exit_code key_decrypt(const struct user_settings *settings, const ch
     return status == STATUS_OK ? EXIT_DONE : report_no_key(settings->client, path);
 }
 
+static enum exit_code private_block_load(const struct client_context *client, const char *path,
+                                         struct secret *ret_text, struct pem_block *ret_block)
+{
+    OWN(public_key) struct public_key *public_half = NULL;
+
+    CLIENT_TRY(key_block_load(client, path, "private key", PRIVATE_HINT, ret_text, ret_block));
+    if (public_key_of_block(ret_block, &public_half)) {
+        return client_fail(client, EXIT_FAILED, "give the file without .pub",
+                           "%s is not a private key: it is a public key", path);
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code user_key_check(const struct client_context *client, const char *path)
+{
+    OWN(secret) struct secret text = {0};
+    struct pem_block block = {.label = ""};
+
+    CLIENT_TRY(private_block_load(client, path, &text, &block));
+    return strstr(block.label, "PRIVATE KEY") ? EXIT_DONE : report_no_key(client, path);
+}
+
 enum exit_code user_key_load(const struct user_settings *settings, const char *path,
                              struct private_key **ret_key)
 {
     OWN(secret) struct secret text = {0}, pem = {0};
-    OWN(public_key) struct public_key *public_half = NULL;
     struct pem_block block = {.label = ""};
     enum status status;
 
-    CLIENT_TRY(key_block_load(settings->client, path, "private key", PRIVATE_HINT, &text, &block));
-    if (public_key_of_block(&block, &public_half)) {
-        return client_fail(settings->client, EXIT_FAILED, "give the file without .pub",
-                           "%s is not a private key: it is a public key", path);
-    }
+    CLIENT_TRY(private_block_load(settings->client, path, &text, &block));
     status = pem_block_print(&block, &pem);
     if (status == STATUS_OK) {
         status = private_key_of_pem(secret_view(&pem), (struct view){NULL, 0}, ret_key);

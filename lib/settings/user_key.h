@@ -13,6 +13,8 @@
 
 enum exit_code user_key_load(const struct user_settings *settings, const char *path,
                              struct private_key **ret_key);
+/* Checks that the file has a private key, without asking for its passphrase. */
+enum exit_code user_key_check(const struct client_context *client, const char *path);
 /* A bare identity has a self-signed certificate, for enrolling. */
 enum exit_code user_identity_load(const struct user_settings *settings, bool bare,
                                   struct identity *ret_identity);

@@ -112,7 +112,7 @@ draft() {
     draft 2 2 node-2-plain.policy
     run -0 sign 1
     [[ $output == *"Withdrawn:"*"member image 1 ("*"Allowed member images: 2"$'\n'"Allowed node images: 2"* ]]
-    [[ $output == *"Changes:"* && $output != *"The whole manifest"* ]]
+    [[ $output == *"Changes:"* && $output != *"The whole manifest"* && $output != *"not shown"* ]]
 
     draft 3 "1 2" node-2-plain.policy
     refuses "member image 1 (" sign 1
@@ -221,7 +221,14 @@ three_keys() {
         run -1 inventory 1 $file
         [[ $output == *"hint: give CA certificates"* ]]
     done
-    run -4 inventory 7 ca/*.der
+    for file in "$keys/key-7.pem" ete/key-1.pem.pub ete manifest ca/root.pem; do
+        run ! perimeter_tool ete inventory --key "$file" --yes ca/*.der
+        [ ! -e "$file.inventory" ]
+    done
+    run -64 inventory 1 --deviation lock
+    run -0 inventory 1 ca/root.der --image images/1/node.efi
+    [[ $output == *"calls itself"*"TPM root"* ]]
+    cp {holder,"$keys"}/key-1.pem.inventory
     run -64 inventory 1 --tpm 000b12
     run -4 inventory 1 --restore 12345678
     run -64 perimeter_tool ete inventory --key "$keys/key-1.pem" node-2-driver
