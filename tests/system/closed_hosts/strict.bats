@@ -163,6 +163,8 @@ proves() {
     proves web true
     perimeter_tool vm proof verify image/web.proof --perimeter "$(cat id)" --needs-strict
     customer vm apply web.vm
+    printf 'name = "old"\nimage = "image"\nneeds-strict = true\n' >old.vm
+    refuses "the proof of old is not strict" customer vm apply old.vm
     # The record ends with a key holder's signature. Without it, the coordinator's word is not enough.
     cp -rp image forged
     truncate -s -4 forged/web.launch

@@ -124,11 +124,12 @@ static bool is_in_table(const char *name)
     return field->key != NULL;
 }
 
-/* A new option is a key at once, but only the rows of the table and labels are compared. */
+/* A new option is a key at once, but only the rows of the table and labels are compared. For
+ * needs-strict, `vm apply` checks the proof of a running VM instead. */
 TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
     static const char launch_only[] = " again dry-run key-file leave-out location node validity "
-                                      "allow-ordinary-hosts signed-by ";
+                                      "allow-ordinary-hosts signed-by needs-strict ";
 
     for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
          spec++) {
