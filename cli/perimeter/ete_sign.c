@@ -218,6 +218,30 @@ static enum exit_code answer(const struct cli *cli, const struct closed_review *
     return output_object(cli, object, columns);
 }
 
+/* `before` is the manifest with which the changes were found, or NULL. */
+static void changes_show(const struct cli *cli, const struct manifest *manifest,
+                         const struct manifest *before, struct view changes)
+{
+    if (changes.size) {
+        note(cli, "%s:", before ? "Changes" : "The whole manifest");
+        note_lines(cli, changes);
+        note(cli, "%s", "");
+    }
+    fingerprints_show(cli, manifest, before);
+    if (!before && option_value(cli, "image")) {
+        note(cli,
+             "The manifest's `host_profile` lines have no effect, and say `no` for closed hosts "
+             "too. Whether hosts are closed follows from the images, which are checked below.");
+    }
+    /* `ete approve` has no --previous, and its summary says what this key sees for the first time.
+     */
+    if (!before && manifest->version > 1 && cli->command->run != ete_approve) {
+        client_alert(&cli->client, "previous-missing",
+                     "this does not show what was added or removed; to see that, give the "
+                     "manifest in force as --previous");
+    }
+}
+
 enum exit_code ete_sign(struct cli *cli)
 {
     OWN(manifest_file) struct manifest_file file = {.manifest = NULL};
@@ -257,24 +281,7 @@ enum exit_code ete_sign(struct cli *cli)
     CLI_TRY(policies_review(cli, file.manifest, before,
                             review.inventory.inventory.message->reference_sets,
                             review.inventory.inventory.message->n_reference_sets, warnings));
-    if (changes.size) {
-        note(cli, "%s:", before ? "Changes" : "The whole manifest");
-        note_lines(cli, bytes_view(&changes));
-        note(cli, "%s", "");
-    }
-    fingerprints_show(cli, file.manifest, before);
-    if (!before && option_value(cli, "image")) {
-        note(cli,
-             "The manifest's `host_profile` lines have no effect, and say `no` for closed hosts "
-             "too. Whether hosts are closed follows from the images, which are checked below.");
-    }
-    /* `ete approve` has no --previous, and its summary says what this key sees for the first time.
-     */
-    if (!before && file.manifest->version > 1 && cli->command->run != ete_approve) {
-        client_alert(&cli->client, "previous-missing",
-                     "this does not show what was added or removed; to see that, give the "
-                     "manifest in force as --previous");
-    }
+    changes_show(cli, file.manifest, before, bytes_view(&changes));
     for (size_t i = 0; i < value_count(warnings); i++) {
         char *text = value_text(value_at(warnings, i));
 
