@@ -104,7 +104,7 @@ refused() {
     challenge=$(tccpctl ete challenge -o name)
     operator cluster request --addr relay:tc1 --challenge "$challenge" --out request --wait
     for key in 1 2; do
-        tccpctl ete sign manifest --key key-$key.pem --yes
+        tccpctl ete sign manifest --previous state/bundle.tccp --key key-$key.pem --yes
     done
     for key in 1 2; do
         tccpctl ete endorse request --manifest manifest.signed --challenge "$challenge" --key key-$key.pem --yes
@@ -170,7 +170,11 @@ refused() {
     [[ $output == *'tc3 keeps its copy of the seed'* ]]
     challenge=$(tccpctl ete challenge -o name)
     site_set version '"2"'
-    round
+    # The manifest without tc3 was abandoned, which the holders cannot tell from a withheld one.
+    waits_for key-holders
+    refuses --allow-unseen approve 1
+    approve 1 --allow-unseen
+    approve 2 --allow-unseen
     round
     process_end tc3
     waits_for key-holders --challenge "$challenge"
