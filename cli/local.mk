@@ -174,6 +174,8 @@ cli_libcli_a_SOURCES = \
 	%D%/site/site_approval.c %D%/site/site_approval.h \
 	%D%/site/site_file.c %D%/site/site_file.h \
 	%D%/site/site_hosts.c %D%/site/site_hosts.h \
+	%D%/site/site_manifest.c %D%/site/site_manifest.h %D%/site/site_pass.h \
+	%D%/site/site_users.c %D%/site/site_users.h \
 	%D%/site/site_policy.c %D%/site/site_policy.h %D%/site/site_rotation.c %D%/site/site_rotation.h \
 	%D%/site/site_check.c %D%/site/site_check.h \
 	%D%/site/site_init.c %D%/site/site_init.h \

@@ -4,15 +4,15 @@
 #include "cli/site/site_approval.h"
 #include "cli/site/site_check.h"
 #include "cli/site/site_init.h"
+#include "cli/site/site_manifest.h"
 #include "cli/site/site_rotation.h"
+#include "cli/site/site_users.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/words.h"
-#include "lib/perimeter/manifest_diff.h"
-#include "lib/perimeter/manifest_text.h"
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
@@ -21,27 +21,12 @@
 #include <string.h>
 #include <sys/file.h>
 
-#define APPROVED_MODELS "approved-models"
-
 enum {
     DAY_S = 86400,
-    MANIFEST_RENEWAL_S = 60 * DAY_S,
     ENDORSEMENT_RENEWAL_S = 7 * DAY_S,
     ENDORSEMENT_URGENT_S = 2 * DAY_S,
     POLL_S = 5,
     RESEAL_POLL_COUNT = 24,
-    API_PORT = 7440,
-};
-
-/* One pass over the site. It ends with a change, or with something to wait for. */
-struct site_pass {
-    struct site *site;
-    struct site_hosts *hosts;
-    struct site_policy policy;
-    struct bundle *bundle; /* It is NULL until the first manifest is signed. */
-    Tccp__Approval *pending;
-    size_t threshold;
-    bool is_founded, has_changed;
 };
 
 static void site_pass_free(struct site_pass *pass)
@@ -51,18 +36,6 @@ static void site_pass_free(struct site_pass *pass)
     approval_cleanup(&pass->pending);
 }
 DEFINE_OWN_VALUE(site_pass, site_pass_free)
-
-static enum exit_code changed(struct site_pass *pass)
-{
-    pass->has_changed = true;
-    return EXIT_DONE;
-}
-
-static bool asks_for_next_epoch(const struct site_pass *pass)
-{
-    return pass->is_founded && pass->bundle &&
-           pass->bundle->manifest->epoch < site_epoch(pass->site);
-}
 
 /* Leaves *ret_bundle NULL if no manifest is signed yet. */
 static enum exit_code bundle_read_saved(struct site *site, struct bundle **ret_bundle)
@@ -87,7 +60,7 @@ static enum exit_code bundle_read_saved(struct site *site, struct bundle **ret_b
     return EXIT_DONE;
 }
 
-static enum exit_code perimeter_fetch(const struct site *site)
+static enum exit_code perimeter_fetch(struct site *site)
 {
     OWN(site_step) struct site_step step = {0};
     OWN(bytes) struct bytes shown = {0};
@@ -159,179 +132,6 @@ static enum exit_code hosts_await(struct site_pass *pass, bool needs_service)
                  : EXIT_DONE;
 }
 
-/* --- manifests --- */
-
-static enum exit_code manifest_matches(const struct site_pass *pass,
-                                       const struct manifest *in_force,
-                                       const struct manifest *other, bool *ret_matches)
-{
-    OWN(manifest) struct manifest *wanted = NULL;
-
-    CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, other, &wanted));
-    *ret_matches = digest_equal(&wanted->digest, &other->digest) &&
-                   other->not_after_s > now_s() + MANIFEST_RENEWAL_S;
-    return EXIT_DONE;
-}
-
-/* Leaves *ret_manifest NULL unless a manifest that has not been applied is with the key holders. */
-static enum exit_code pending_manifest_read(const struct site_pass *pass,
-                                            const struct manifest *in_force,
-                                            struct manifest **ret_manifest)
-{
-    OWN(manifest) struct manifest *manifest = NULL;
-    OWN(bytes) struct bytes bytes = {0};
-    struct text_error error;
-
-    if (!pass->pending || pass->pending->manifest.len == 0) {
-        return EXIT_DONE;
-    }
-    CLI_TRY(cli_check(pass->site->cli, "read the pending manifest",
-                      manifest_text_compile(protobuf_view(pass->pending->manifest), &bytes, &error)
-                          ?: manifest_parse(bytes_view(&bytes), &manifest, NULL)));
-    if (in_force && manifest->version <= in_force->version) {
-        site_approval_discard();
-    } else {
-        *ret_manifest = TAKE(manifest);
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code manifest_install(struct site_pass *pass, uint64_t version)
-{
-    const struct cli *cli = pass->site->cli;
-    OWN(site_step) struct site_step step = {0};
-
-    if (asks_for_next_epoch(pass)) {
-        CLI_TRY(site_rotation_begin(pass->site, pass->hosts));
-        site_approval_discard();
-        return changed(pass);
-    }
-    if (!pass->is_founded) {
-        site_step_add(&step, "perimeter bundle " SITE_BUNDLE " --root " SITE_ROOT
-                             " --manifest " SITE_SIGNED);
-    } else {
-        site_step_add(&step, "perimeter apply " SITE_SIGNED " --yes" SITE_PATIENTLY);
-        for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
-            site_step_add(&step, "--with %s", pass->policy.node_policies.items[i]);
-        }
-        for (size_t i = 0; option_value_at(cli, "accept", i); i++) {
-            site_step_add(&step, "--accept %s", option_value_at(cli, "accept", i));
-        }
-    }
-    note(cli, "Applying manifest %" PRIu64 ".", version);
-    CLI_TRY(site_run_step(pass->site, &step, NULL, false));
-    site_approval_discard();
-    return changed(pass);
-}
-
-/* Whatever was added to the manifest by hand, and is not in the site file, shows here as removed.
- */
-static enum exit_code changes_show(const struct site_pass *pass, const struct manifest *in_force,
-                                   const struct manifest *next)
-{
-    OWN(bytes) struct bytes changes = {0};
-
-    if (in_force) {
-        CLI_TRY(cli_check(pass->site->cli, "compare the manifests",
-                          manifest_diff(in_force, next, &changes)));
-        note(pass->site->cli, "The next manifest has these changes:");
-        note_lines(pass->site->cli, bytes_view(&changes));
-    }
-    for (size_t i = 0; in_force && i < in_force->member_count; i++) {
-        if (site_strict_in_force() == STRICT_ON && next->epoch == in_force->epoch &&
-            !manifest_member_by_name(next, in_force->members[i].name)) {
-            client_warn(&pass->site->cli->client, "member-removed",
-                        "%s keeps its copy of the seed, so in strict mode the next withdrawal of "
-                        "an image or a firmware needs a higher `members-epoch`",
-                        in_force->members[i].name);
-        }
-    }
-    return EXIT_DONE;
-}
-
-static enum exit_code models_remember(const struct site_pass *pass)
-{
-    struct phrase models = {""};
-
-    for (size_t i = 0; i < pass->policy.all_models.count; i++) {
-        models = phrase_of("%s %s", models.text, pass->policy.all_models.items[i]);
-    }
-    return site_remember(pass->site, APPROVED_MODELS, models.text);
-}
-
-/* Key holders refuse a TPM, a CA or a firmware that they have not put into their inventories. */
-static void inventory_needs_show(const struct site_pass *pass, const struct manifest *in_force,
-                                 const struct manifest *next)
-{
-    const struct phrase approved = site_recall(APPROVED_MODELS);
-    struct phrase names = {""};
-
-    for (size_t i = 0; i < pass->hosts->count; i++) {
-        const struct site_host *host = &pass->hosts->items[i];
-        const char *name = host->section->name;
-        const bool is_listed = in_force && (manifest_member_by_name(in_force, name) ||
-                                            manifest_node_by_name(in_force, name));
-
-        if (*host->version &&
-            (!is_listed || (*approved.text && !strstr(approved.text, host->model)))) {
-            names = phrase_of("%.600s%s%s", names.text, *names.text ? ", " : "", name);
-        }
-    }
-    if (!in_force || next->ca_count > in_force->ca_count) {
-        note(pass->site->cli, "Each key holder gets the TPMs' CA certificates from their "
-                              "manufacturer, and adds them with `tccpctl ete inventory`.");
-    }
-    if (*names.text) {
-        note(
-            pass->site->cli,
-            "These hosts have a new TPM or firmware: %s. Let the key holders witness `tccpctl host "
-            "evidence NAME DIR` for each, and add those directories with `tccpctl ete inventory`.",
-            names.text);
-    }
-}
-
-static enum exit_code manifest_settle(struct site_pass *pass)
-{
-    const enum strict_mode proposal = site_strict_proposal(
-        pass->site, &pass->policy,
-        pass->is_founded && !asks_for_next_epoch(pass) ? SITE_OCCASION_OTHER
-                                                       : SITE_OCCASION_NEW_EPOCH);
-    const bool begins_lapse = proposal == STRICT_LAPSED && site_strict_in_force() == STRICT_ON;
-    const struct manifest *in_force = pass->bundle ? pass->bundle->manifest : NULL;
-    OWN(manifest) struct manifest *manifest = NULL;
-    struct manifest next = *pass->policy.draft;
-    bool matches = false;
-
-    next.version = site_approval_next_version(in_force);
-    CLI_TRY(pending_manifest_read(pass, in_force, &manifest));
-    /* A key that has signed an abandoned version renews nothing until a later one is in force. */
-    if (!manifest && in_force && !begins_lapse && next.version == in_force->version + 1) {
-        CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
-        if (matches) {
-            /* A coordinator that was recovered from a backup lacks the sets of later manifests. */
-            return pass->is_founded ? site_policy_upload(pass->site, &pass->policy) : EXIT_DONE;
-        }
-    }
-    if (manifest && site_approval_proposal(pass->pending) == proposal) {
-        CLI_TRY(manifest_matches(pass, in_force, manifest, &matches));
-    }
-    if (!matches) {
-        if (manifest) {
-            note(pass->site->cli, "The site has changed, so the key holders have to begin again.");
-        }
-        manifest_cleanup(&manifest);
-        manifest = NULL;
-        CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, &next, &manifest));
-        CLI_TRY(changes_show(pass, in_force, manifest));
-        inventory_needs_show(pass, in_force, manifest);
-        CLI_TRY(site_approval_ask_manifest(pass->site, &pass->policy, manifest,
-                                           pass->is_founded ? in_force : NULL, proposal));
-    }
-    CLI_TRY(site_approval_await(pass->site, pass->threshold));
-    CLI_TRY(models_remember(pass));
-    return manifest_install(pass, manifest->version);
-}
-
 /* --- endorsements --- */
 
 /* The first member founds the coordinator, and stays the founder if the site file is reordered. */
@@ -388,7 +188,7 @@ static enum exit_code found(struct site_pass *pass)
     }
     CLI_TRY(site_remember(site, "founded", "yes"));
     site_approval_discard();
-    return changed(pass);
+    return site_pass_changed(pass);
 }
 
 /* A member confirms a withdrawal only once it has sealed its seed for the new manifest. */
@@ -465,7 +265,7 @@ static enum exit_code renew(struct site_pass *pass)
     CLI_TRY(
         site_run(pass->site, "perimeter apply --endorsement " SITE_SIGNED " --yes" SITE_PATIENTLY));
     site_approval_discard();
-    return changed(pass);
+    return site_pass_changed(pass);
 }
 
 /* --- a site that runs --- */
@@ -510,59 +310,7 @@ static enum exit_code hosts_update(struct site_pass *pass)
     }
     CLI_TRY(site_run_step(pass->site, &step, NULL, true));
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
-    return outdated_find(pass) ? EXIT_DONE : changed(pass);
-}
-
-/* Each is added once, unless it exists. Later changes are made with the commands of that noun. */
-static enum exit_code once(const struct site *site, const char *noun, const char *name,
-                           struct site_step *step)
-{
-    const struct phrase record = phrase_of("%s-%s", noun, name);
-    OWN(site_step) struct site_step listing = {0};
-    OWN(bytes) struct bytes names = {0};
-
-    if (*site_recall(record.text).text) {
-        return EXIT_DONE;
-    }
-    site_step_add(&listing, "%s list --output name --wait", noun);
-    CLI_TRY(site_run_step(site, &listing, "state/names", false));
-    CLI_TRY(file_load(&site->cli->client, "state/names", APPROVAL_SIZE_MAX, &names));
-    if (!view_begins_with(bytes_view(&names), phrase_of("%s\n", name).text) &&
-        !view_contains(bytes_view(&names), phrase_of("\n%s\n", name).text)) {
-        note(site->cli, "Adding the %s %s.", noun, name);
-        site_step_add(step, "--wait");
-        CLI_TRY(site_run_step(site, step, NULL, false));
-    }
-    return site_remember(site, record.text, "added");
-}
-
-static enum exit_code tenants_add(const struct site *site)
-{
-    for (size_t i = 0; i < site->file.section_count; i++) {
-        const struct site_section *network = &site->file.sections[i];
-        OWN(site_step) struct site_step step = {0};
-
-        if (network->kind != SITE_SECTION_NETWORK) {
-            continue;
-        }
-        site_step_add(&step, "network add %s", network->name);
-        for (size_t k = 0; site_network_key(k); k++) {
-            if (config_has(network->keys, site_network_key(k))) {
-                site_step_add(&step, "--%s %s", site_network_key(k),
-                              config_string(network->keys, site_network_key(k)));
-            }
-        }
-        CLI_TRY(once(site, "network", network->name, &step));
-    }
-    for (size_t i = 0; i < config_list_size(site->file.keys, "customers"); i++) {
-        const char *path = config_list_item(site->file.keys, "customers", i);
-        const struct phrase name = site_user_name(path);
-        OWN(site_step) struct site_step step = {0};
-
-        site_step_add(&step, "user add %s --role customer --public-key %s", name.text, path);
-        CLI_TRY(once(site, "user", name.text, &step));
-    }
-    return EXIT_DONE;
+    return outdated_find(pass) ? EXIT_DONE : site_pass_changed(pass);
 }
 
 static enum exit_code leftovers_await(struct site_pass *pass)
@@ -588,7 +336,7 @@ static enum exit_code leftovers_await(struct site_pass *pass)
                         pass->hosts->items[i].section->name);
         }
     }
-    if (site_wants_strict(pass->site) && site_strict_in_force() == STRICT_OFF) {
+    if (site_wants_strict(pass->site) && site_strict_shown(pass->site) == STRICT_OFF) {
         return site_wait(pass->site, "challenge",
                          "strict mode begins with a renewal of the endorsement; have a key holder "
                          "run `tccpctl ete challenge`, and give the result as --challenge");
@@ -618,18 +366,18 @@ static enum exit_code maintain(struct site_pass *pass)
     /* The endorsement has been renewed meanwhile, by hand or by a run that was killed. */
     if (is_renewing && strcmp(site_recall("renewing").text, endorsement_end(pass).text) != 0) {
         site_approval_discard();
-        return changed(pass);
+        return site_pass_changed(pass);
     }
     /* The key holders may have refused a strict renewal, which must not block the way out. */
     if (is_renewing && pass->pending->proposes_strict && !site_wants_strict(pass->site)) {
         CLI_TRY(site_remember(pass->site, "challenge", ""));
         site_approval_discard();
-        return changed(pass);
+        return site_pass_changed(pass);
     }
     CLI_TRY(site_hosts_configure(pass->site, pass->hosts));
-    CLI_TRY(tenants_add(pass->site));
+    CLI_TRY(site_users_add(pass->site));
     if (!is_renewing) {
-        CLI_TRY(manifest_settle(pass));
+        CLI_TRY(site_manifest_settle(pass));
     }
     if (!pass->has_changed && !is_renewing && !must_renew_first(pass)) {
         CLI_TRY(hosts_update(pass));
@@ -642,12 +390,12 @@ static enum exit_code maintain(struct site_pass *pass)
 
 static enum exit_code rotate(struct site_pass *pass)
 {
-    if (asks_for_next_epoch(pass)) {
+    if (site_pass_asks_for_next_epoch(pass)) {
         CLI_TRY(site_rotation_check(pass->site, pass->hosts));
     }
     CLI_TRY(site_policy_make(pass->site, pass->hosts, &pass->policy));
     CLI_TRY(site_approval_pending(pass->site, &pass->pending));
-    if (asks_for_next_epoch(pass)) {
+    if (site_pass_asks_for_next_epoch(pass)) {
         if (site_strict_proposal(pass->site, &pass->policy, SITE_OCCASION_NEW_EPOCH) == STRICT_ON &&
             !site_strict_images_are_fit(pass->site, &pass->policy)) {
             return report(
@@ -655,18 +403,18 @@ static enum exit_code rotate(struct site_pass *pass)
                 "set members-epoch back, and update the hosts with another `version` first",
                 "a strict epoch begins only when all images pin the latest succession");
         }
-        return manifest_settle(pass);
+        return site_manifest_settle(pass);
     }
     CLI_TRY(site_rotation_continue(pass->site, pass->hosts, &pass->policy, pass->pending,
                                    pass->threshold));
-    return changed(pass);
+    return site_pass_changed(pass);
 }
 
 static enum exit_code pass_run(struct site_pass *pass)
 {
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
     CLI_TRY(perimeter_read(pass));
-    if (asks_for_next_epoch(pass) || site_rotation_is_under_way()) {
+    if (site_pass_asks_for_next_epoch(pass) || site_rotation_is_under_way()) {
         return rotate(pass);
     }
     if (!pass->is_founded && site_epoch(pass->site) != 1) {
@@ -685,7 +433,7 @@ static enum exit_code pass_run(struct site_pass *pass)
     }
     /* The founder's bundle must not change once it has made the seed. */
     if (!*site_recall("founder").text) {
-        CLI_TRY(manifest_settle(pass));
+        CLI_TRY(site_manifest_settle(pass));
         approval_cleanup(&pass->pending);
         pass->pending = NULL;
     }
@@ -756,70 +504,6 @@ static enum exit_code passes_run(struct site *site, struct site_hosts *hosts)
     }
 }
 
-static enum exit_code context_write(const struct site *site)
-{
-    OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
-    const char *separator = "";
-
-    writer_format(&text, "perimeter = \"%s\"\naddr = {", site->perimeter);
-    for (size_t i = 0; i < site->file.section_count; i++) {
-        if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
-            writer_format(&text, "%s\"%s\"", separator,
-                          site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
-            separator = ", ";
-        }
-    }
-    writer_format(&text, "}\nneeds-host-profile = true\n");
-    /* A copy that is handed out before the founding must not lack the requirement. */
-    if (site_strict_in_force() == STRICT_ON ||
-        (site_wants_strict(site) && !*site_recall("founded").text)) {
-        writer_format(&text, "needs-strict = true\n");
-    }
-    CLI_TRY(cli_check(site->cli, "write client.conf", text.status));
-    return file_store(&site->cli->client, "client.conf", 0644, (struct view){text.data, text.size});
-}
-
-static void variable_write(struct writer *text, const char *name, const char *value)
-{
-    OWN(writer) struct writer word = writer_new(CONFIG_FILE_SIZE_MAX);
-
-    writer_format(&word, "%s=%s", name, value);
-    writer_u8(&word, '\0');
-    ASSERT(word.status == STATUS_OK);
-    writer_format(text, "export");
-    shell_word_write(text, (const char *)word.data);
-    writer_u8(text, '\n');
-}
-
-/* The hosts' keys stay in the site's directory, because two sites may use the same host names. */
-static enum exit_code environment_write(const struct site *site)
-{
-    OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
-    OWN(writer) struct writer addresses = writer_new(CONFIG_FILE_SIZE_MAX);
-    char hosts[PATH_MAX], identity[PATH_MAX];
-
-    CLI_TRY(folder_make(&site->cli->client, "hosts"));
-    if (!realpath("hosts", hosts) || !realpath(site_string(site, "identity"), identity) ||
-        setenv("TCCP_HOSTS", hosts, 1) != 0) {
-        return report_errno(site->cli, "write", "operator.env");
-    }
-    for (size_t i = 0; i < site->file.section_count; i++) {
-        if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
-            writer_format(&addresses, "%s%s", addresses.size > 0 ? "," : "",
-                          site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
-        }
-    }
-    writer_u8(&addresses, '\0');
-    CLI_TRY(cli_check(site->cli, "write operator.env", addresses.status));
-    variable_write(&text, "TCCP_PERIMETER", site->perimeter);
-    variable_write(&text, "TCCP_ADDR", (const char *)addresses.data);
-    variable_write(&text, "TCCP_IDENTITY", identity);
-    variable_write(&text, "TCCP_HOSTS", hosts);
-    CLI_TRY(cli_check(site->cli, "write operator.env", text.status));
-    return file_store(&site->cli->client, "operator.env", 0644,
-                      (struct view){text.data, text.size});
-}
-
 static enum exit_code outcome_show(const struct site *site)
 {
     static const struct column columns[] = {
@@ -834,7 +518,7 @@ static enum exit_code outcome_show(const struct site *site)
     value_set_string(object, "name", site_string(site, "name"));
     value_set_string(object, "perimeter", site->perimeter);
     value_set_string(object, "version", site_string(site, "version"));
-    value_set_string(object, "strict", strict_mode_name(site_strict_in_force()));
+    value_set_string(object, "strict", strict_mode_name(site_strict_shown(site)));
     value_set_string(object, "waits_for", site->waits_for);
     value_set_string(object, "text", site->waits_for ? site->waiting.text : NULL);
     CLI_TRY(output_object(site->cli, object, columns));
@@ -873,13 +557,13 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     CLI_TRY(site_check(site));
     CLI_TRY(bundle_read_saved(site, &bundle));
     CLI_TRY(site_strict_check_perimeter(site, bundle ? bundle->manifest : NULL));
-    CLI_TRY(context_write(site));
-    CLI_TRY(environment_write(site));
+    CLI_TRY(site_users_write_context(site));
+    CLI_TRY(site_users_write_environment(site));
     CLI_TRY(site_images_prepare(site));
     CLI_TRY(site_strict_check_image(site));
     site_hosts_list(site, hosts);
     CLI_TRY(passes_run(site, hosts));
-    CLI_TRY(context_write(site));
+    CLI_TRY(site_users_write_context(site));
     return outcome_show(site);
 }
 

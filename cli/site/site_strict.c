@@ -2,6 +2,7 @@
 
 #include "cli/host/host_uki.h"
 #include "cli/perimeter/strict_rules.h"
+#include "cli/site/site_approval.h"
 
 #include "lib/client/base/files.h"
 #include "lib/perimeter/memory_text.h"
@@ -21,15 +22,34 @@ enum strict_mode site_strict_in_force(void)
     return strcmp(name.text, strict_mode_name(STRICT_ON)) == 0 ? STRICT_ON : STRICT_OFF;
 }
 
-enum exit_code site_strict_remember(const struct site *site, struct view shown)
+enum strict_mode site_strict_shown(const struct site *site)
 {
-    for (enum strict_mode mode = STRICT_OFF; mode <= STRICT_LAPSED; mode++) {
+    return site->lacks_strict_statement ? STRICT_OFF : site_strict_in_force();
+}
+
+enum exit_code site_strict_remember(struct site *site, struct view shown)
+{
+    site->lacks_strict_statement = false;
+    for (enum strict_mode mode = STRICT_ON; mode <= STRICT_LAPSED; mode++) {
         const char *name = strict_mode_name(mode);
 
         if (view_contains(shown, phrase_of("\nstrict: \"%s\"", name).text)) {
             return site_remember(site, RECORD, name);
         }
     }
+    site->lacks_strict_statement = site_strict_in_force() != STRICT_OFF;
+    return EXIT_DONE;
+}
+
+enum exit_code site_strict_restore(struct site *site)
+{
+    if (!site->lacks_strict_statement || !file_exists(SITE_SIGNED STRICT_SUFFIX)) {
+        return EXIT_DONE;
+    }
+    note(site->cli, "Applying the statement on strict mode again, which the coordinator has lost.");
+    CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED
+                           ".closed --strict " SITE_SIGNED STRICT_SUFFIX " --yes" SITE_PATIENTLY));
+    site->lacks_strict_statement = false;
     return EXIT_DONE;
 }
 

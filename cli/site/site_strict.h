@@ -5,6 +5,8 @@
  * Invariants:
  * - Strict mode begins with a founding or a renewal, so it costs no round of signatures.
  * - Only `strict = false` proposes a lapse. A missing key never does.
+ * - A site that has been strict stays so for client.conf and for its proposals, even if a recovery
+ *   from a backup has made the coordinator forget it.
  */
 #ifndef TCCP_CLI_SITE_STRICT_H
 #define TCCP_CLI_SITE_STRICT_H
@@ -18,10 +20,15 @@ static inline bool site_wants_strict(const struct site *site)
     return config_flag(site->file.keys, "strict");
 }
 
-/* The mode that the coordinator has last shown. */
+/* The mode of the last statement that the coordinator has shown. */
 enum strict_mode site_strict_in_force(void);
+/* The same, but STRICT_OFF while the coordinator lacks that statement. */
+enum strict_mode site_strict_shown(const struct site *site);
 /* `shown` is the output of `perimeter show` in YAML. */
-enum exit_code site_strict_remember(const struct site *site, struct view shown);
+enum exit_code site_strict_remember(struct site *site, struct view shown);
+/* Gives the coordinator the last signed statement if it lacks one. It needs the reference sets of
+ * the manifest in force first. */
+enum exit_code site_strict_restore(struct site *site);
 
 /* Each of these reports what keeps the site from being strict, with the line of its file. The first
  * needs nothing else, the second needs the root, and the third the images of the site's version.

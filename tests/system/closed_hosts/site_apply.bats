@@ -38,6 +38,24 @@ month_continue() {
     waits_for null --challenge "$challenge"
 }
 
+# killed_at_each CALL STATUS ARGUMENT...: kills tccpctl at its first such system call, then at its second, and so on,
+# until it ends by itself with that status.
+killed_at_each() {
+    local count=0 status=137
+
+    while [ $status = 137 ]; do
+        count=$((count + 1)) status=0
+        HOME=$perimeter strace -o /dev/null -e "trace=$1" -e "inject=$1:signal=KILL:when=$count" \
+            "$programs/cli/tccpctl" "${@:3}" || status=$?
+    done
+    [ "$count" -gt 1 ]
+    [ $status = "$2" ]
+}
+
+inventory_of() {
+    tccpctl ete inventory --key "key-$1.pem" -o json | jq -c '[.[] | [.id, .state]] | sort'
+}
+
 # refused TEXT: `site apply` says so, and has asked for no signature.
 refused() {
     run -1 site_apply
@@ -88,7 +106,11 @@ refused() {
     operator host wipe tc1 --yes
     cp first.backup state/coordinator.backup
     guide 'Recover from a backup'
-    operator perimeter apply --closed state/manifest.signed.closed --strict state/manifest.signed.strict --yes --wait
+    mv state/signed.strict withheld
+    waits_for challenge
+    is_strict no
+    grep -x 'needs-strict = true' client.conf
+    mv withheld state/signed.strict
     waits_for null
     is_strict yes
 }
@@ -159,6 +181,27 @@ refused() {
     is_strict yes
     grep 'does not show what earlier releases have signed' screens
     grep -x 'needs-strict = true' client.conf
+}
+
+@test "a site becomes strict although the operator and the holders are killed at each step" {
+    only_with_all
+    another_site 1
+    sed -i '/^strict/d' site.conf
+    site_found tc1
+    site_set strict true
+    site_set version '"2"'
+    challenge=$(tccpctl ete challenge -o name)
+    for _ in allow withdraw endorse; do
+        killed_at_each wait4 2 site apply site.conf --yes --challenge "$challenge"
+        waits_for key-holders --challenge "$challenge"
+        # The second holder is never killed, so both must end with the same inventory.
+        killed_at_each /^rename 0 ete approve approval --key key-1.pem --yes --challenge "$challenge"
+        approve 2 --challenge "$challenge"
+        [ "$(inventory_of 1)" = "$(inventory_of 2)" ]
+    done
+    killed_at_each wait4 0 site apply site.conf --yes --challenge "$challenge"
+    waits_for null
+    is_strict yes
 }
 
 @test "a member that stays off blocks the renewal until strict mode lapses, and a rotation restores it" {
