@@ -159,6 +159,40 @@ const struct option_spec *option_find(const struct cli_command *command, const c
     return found ? found : option_find_in(common_options, name, length);
 }
 
+static struct view last_word(struct view name)
+{
+    size_t start = name.size;
+
+    while (start > 0 && name.data[start - 1] != '-' && name.data[start - 1] != '_') {
+        start--;
+    }
+    return (struct view){name.data + start, name.size - start};
+}
+
+const struct option_spec *option_suggest(const struct cli_command *command, struct view name)
+{
+    const struct option_spec *const lists[] = {command ? command->options : NULL,
+                                               command ? command_noun_options(command) : NULL,
+                                               common_options};
+    const struct option_spec *found = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+        for (const struct option_spec *option = lists[i]; option && option->name; option++) {
+            const struct view other = view_string(option->name);
+
+            if (!view_equal(last_word(other), last_word(name)) ||
+                view_begins_with(other, "no-") != view_begins_with(name, "no-")) {
+                continue;
+            }
+            if (found) {
+                return NULL;
+            }
+            found = option;
+        }
+    }
+    return found;
+}
+
 static const struct option_spec *find_letter_in(const struct option_spec *options, char letter)
 {
     for (; options && options->name; options++) {

@@ -18,6 +18,8 @@ const struct option_spec *command_noun_options(const struct cli_command *command
  * NULL where there is none. command may be NULL. */
 const struct option_spec *option_find(const struct cli_command *command, const char *name,
                                       size_t length);
+/* Returns the only option that ends in the same word as `name` and is not its opposite, or NULL. */
+const struct option_spec *option_suggest(const struct cli_command *command, struct view name);
 const struct option_spec *option_find_letter(const struct cli_command *command, char letter);
 
 bool noun_exists(const char *noun);

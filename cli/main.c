@@ -82,6 +82,11 @@ static enum exit_code option_read(struct cli *cli, struct words *words, const ch
         spec = option_find(cli->command, word + 2, length);
         if (!spec) {
             CLI_TRY(client_refuse_secret(&cli->client, "an argument", word));
+            spec = option_suggest(cli->command, (struct view){(const uint8_t *)word + 2, length});
+            if (spec) {
+                return report_usage(cli, "unknown option --%.*s: did you mean --%s?", (int)length,
+                                    word + 2, spec->name);
+            }
             return report_usage(cli, "unknown option --%.*s%s", (int)length, word + 2,
                                 cli->command ? "" : " (options of a command follow its name)");
         }

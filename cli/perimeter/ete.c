@@ -14,6 +14,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const struct column root_columns[] = {
@@ -202,7 +203,15 @@ static enum exit_code ete_show(struct cli *cli)
     OWN(root_files) struct root_files files = {.path = ""};
     const char *folder = argument_at(cli, 0);
     char beside[PATH_MAX];
+    struct stat about;
 
+    if (folder && !option_is_set(cli, "root") && stat(folder, &about) == 0 &&
+        !S_ISDIR(about.st_mode)) {
+        return report(cli, EXIT_NOT_FOUND,
+                      "give the directory of perimeter.root, or that file as --root; `tccpctl ete "
+                      "approve` shows an approval, and `tccpctl perimeter show` a bundle",
+                      "%s is not a directory", folder);
+    }
     (void)snprintf(beside, sizeof beside, "%s/", folder ? folder : ".");
     CLI_TRY(root_files_load(cli, beside, &files));
     return root_show(cli, &files.root, files.path);

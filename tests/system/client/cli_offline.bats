@@ -502,3 +502,21 @@
     expect 0
     contains "$errors" "will not remember"
 }
+
+@test "a misspelled option gets a suggestion, but never its opposite" {
+    for wrong in --strict --needs_strict --need-strict; do
+        t vm launch image $wrong
+        expect 64
+        contains "$errors" "did you mean --needs-strict?"
+    done
+    t vm delete web --no-wait
+    expect 64
+    [[ $errors != *'did you mean'* ]]
+}
+
+@test "ete show names the commands that show other files" {
+    touch approval
+    t ete show approval
+    expect 4
+    contains "$errors" "tccpctl ete approve"
+}
