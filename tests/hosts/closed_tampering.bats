@@ -97,7 +97,7 @@ copy_mib() {
     ek=$(tccpctl host identity n1 | awk '$1 == "ek" { print $3 }')
     tccpctl node replace n1 --ek "$ek" --manifest manifest
     rm manifest.signed
-    refute tccpctl ete sign manifest --key ete/key-1.pem
+    run -3 tccpctl ete sign manifest --key ete/key-1.pem
     for key in ete/key-{1,2}.pem; do
         tccpctl ete inventory --key "$key" --tpm "$ek"
     done
