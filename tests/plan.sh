@@ -14,7 +14,7 @@ first_tests=(closed_node tpm clock test_replica quickstart host_profile faults m
     'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web verity 'tests/system/*')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
-    closed_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade)
+    closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #
@@ -68,3 +68,4 @@ part plain "Backups" backups scheduled scheduled_faults
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
 part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
 part alone "The demo with the image of the README" quickstart
+part alone "Closed hosts: a site of 0.4 becomes strict" closed_site_upgrade

@@ -20,6 +20,18 @@ closed_begin()
     closed_site "$@"
 }
 
+# closed_release_build COMMIT, for setup_file: builds that release with the programs that its images need.
+closed_release_build()
+{
+    local release=$TOP_BUILDDIR/releases/$1 status=0
+
+    "$TOP_SRCDIR/build-aux/build-release" "$1" "$release" || status=$?
+    [ "$status" != 77 ] || skip "the git history does not reach release $1"
+    [ "$status" = 0 ]
+    flock "$release/lock" env -u MAKEFLAGS -u MAKELEVEL make -s -C "$release/build" TCCP_WARNINGS=-w \
+        appliance/init/{early-init,tccp-init} appliance/host/tccp-host
+}
+
 setup()
 {
     [ "$(id -u)" = 0 ] || skip "only root can make the hosts' network"

@@ -161,13 +161,8 @@ emergency() {
     [ "$(tccpctl cluster status --addr relay:tc1 --wait --timeout 5m -o json | jq -r .phase)" = empty ]
     cp first.backup state/coordinator.backup
     emergency 'Recover from a backup'
-    for policy in state/*.policy; do
-        grep -q '^policy coordinator ' "$policy" || tccpctl policy upload "$policy" --wait --timeout 5m
-    done
-    tccpctl perimeter apply --closed state/manifest.signed.closed --strict state/manifest.signed.strict \
-        --yes --wait --timeout 5m
     tccpctl site apply site.conf --wait
     closed_works tc1 n1
     closed_launch later
-    closed_proof_says_yes later
+    carol vm proof get later --needs-strict --wait --timeout 5m
 }

@@ -9,14 +9,7 @@
 release=$TOP_BUILDDIR/releases/3052f1a
 
 setup_file() {
-    local status=0
-
-    "$TOP_SRCDIR/build-aux/build-release" 3052f1a "$release" || status=$?
-    [ "$status" != 77 ] || skip "the git history does not reach release 3052f1a"
-    [ "$status" = 0 ]
-    # No other test needs the release's init and host service.
-    flock "$release/lock" env -u MAKEFLAGS -u MAKELEVEL make -s -C "$release/build" TCCP_WARNINGS=-w \
-        appliance/init/{early-init,tccp-init} appliance/host/tccp-host
+    closed_release_build 3052f1a
     closed_begin tc1 'n1 n2'
 }
 

@@ -2,7 +2,8 @@
 TESTS += %D%/closed_node.bats %D%/closed_iommu.bats %D%/build_inputs.bats
 LONG_TESTS += %D%/closed_rotation.bats %D%/closed_quickstart.bats %D%/closed_ceph.bats %D%/closed_ec2.bats %D%/closed_upgrade.bats
 LONG_TESTS += %D%/closed_reboots.bats %D%/closed_perimeter.bats %D%/closed_server.bats %D%/closed_tampering.bats \
-	%D%/closed_image.bats %D%/closed_hardware.bats %D%/closed_site.bats %D%/closed_site_changes.bats
+	%D%/closed_image.bats %D%/closed_hardware.bats %D%/closed_site.bats %D%/closed_site_changes.bats \
+	%D%/closed_site_upgrade.bats
 tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
 
 # Whole hosts booted in QEMU: firmware, Secure Boot, a signed unified kernel image, IMA, a TPM, and the agent.

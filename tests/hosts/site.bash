@@ -17,7 +17,8 @@ site_describe() {
     local request=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
 
     closed_guide '1. Collect the public keys' site.md
-    closed_guide '2. Describe the site' site.md
+    # The page of release 0.4 has no command here.
+    [ -z "$(closed_commands '2. Describe the site' site.md)" ] || closed_guide '2. Describe the site' site.md
     store_server_logins "$(base64 -d carol.key.pub | sha256sum | cut -c 1-64)"
     echo "the operator's passphrase" >"$perimeter/passphrase"
     "${request[@]}" -subj /CN=ca -keyout nts-ca.key -out nts-ca.pem

@@ -113,6 +113,25 @@ stop() {
     customer vm snapshot create restore first --wait
 }
 
+@test "a VM stays strict through a migration, a suspension, and restarts of the member and the agents" {
+    customer vm launch image --name travel --node n1 --may-migrate --needs-strict --wait
+    eventually 30 n1 -- has_booted travel 1
+    customer vm migrate travel --node n2 --wait
+    customer vm proof get travel --needs-strict --wait
+    customer vm suspend travel --wait
+    customer vm resume travel --wait
+    customer vm proof get travel --needs-strict --wait
+    for name in n1 n2; do
+        pkill -KILL -P "$(process_pid $name)" -x nodeagent
+    done
+    process_end tc1
+    closed_start tc1
+    eventually 60 tc1 n1 n2 -- customer vm proof get travel --needs-strict --wait
+    proves travel none
+    stop travel
+    customer vm delete travel --yes --wait
+}
+
 @test "an owner's commands are acknowledged, and the operator puts the earlier drive and disks back" {
     process_signal tc1 -STOP
     put_back tc1/drive drive.copy
