@@ -266,7 +266,12 @@ static enum exit_code seed_review(struct closed_review *review)
     const char *objection = review->signs_statement ? NULL : founding_objection(review);
 
     if (objection) {
-        return object_to(review, refusal_make(REFUSAL_NOT_CLOSED, "%s", objection), HINT_JOIN);
+        const bool is_running = has_endorsed(review) || review->request->has_challenge;
+
+        return object_to(review, refusal_make(REFUSAL_NOT_CLOSED, "%s", objection),
+                         is_running
+                             ? HINT_JOIN
+                             : "let the key holders who signed the manifest endorse the seed");
     }
     if (review->signs_statement && !digest_equal(&review->seed, &seed)) {
         return object_to(
@@ -395,7 +400,7 @@ enum exit_code closed_review_sign_beside(const struct closed_review *review,
     CLI_TRY(signing_look(review->cli, review->signing, job, &so_far));
     CLI_TRY(signing_end(review->cli, review->signing, job, so_far, &count));
     /* An approval carries all the files. */
-    if (review->cli->command->run != ete_approve) {
+    if (!ete_is_approving(review->cli)) {
         note(review->cli, "%s has %zu of %" PRIu32 " signatures. Pass it on together with %s.",
              job->out_path, count, review->signing->files.root.threshold, review->out_path);
     }

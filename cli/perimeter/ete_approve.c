@@ -168,8 +168,9 @@ static enum exit_code images_give(struct approving *job, const char *role, char 
             return report(
                 job->cli, EXIT_NOT_FOUND,
                 phrase_of("in sources that you trust, run `appliance/build --perimeter %s "
-                          "--variant %s --version %s --out %s/%s`, with any further "
-                          "options that the key holders have agreed on",
+                          "--variant %s --version %s --out %s/%s`, with the further "
+                          "options that `site apply` has printed, such as --nts-server, if the key "
+                          "holders agree to them",
                           perimeter, job->approval->variant, versions[i], builds, versions[i])
                     .text,
                 "this needs your own build of the %s image %s, and there is no %s", role,
@@ -227,11 +228,20 @@ static enum exit_code history_review(struct approving *job)
 
 static enum exit_code bundle_adopt(struct approving *job)
 {
+    enum exit_code exit_code;
+
     if (job->approval->bundle.len == 0) {
         return report_usage(job->cli, "--adopt is for a running perimeter, and this approval has "
                                       "no manifest in force; use `tccpctl ete inventory`");
     }
-    return inventory_adopt(&job->inner, phrase_of("%s/" BUNDLE_NAME, job->directory).text);
+    exit_code = inventory_adopt(&job->inner, phrase_of("%s/" BUNDLE_NAME, job->directory).text);
+    if (exit_code == EXIT_UNTRUSTED) {
+        note(job->cli,
+             "An approval that withdraws images or replaces the seed lacks parts of the "
+             "manifest in force. In that case, get state/bundle.tccp and the nodes' "
+             "state/*.policy from the operator, and use `tccpctl ete inventory --adopt`.");
+    }
+    return exit_code;
 }
 
 /* The inner command's answer would name a temporary file. */
@@ -296,6 +306,11 @@ static enum exit_code only_unpack(struct approving *job, const char *directory)
     CLI_TRY(parts_unpack(job));
     note(job->cli, "The parts are in %s. Nothing was signed.", directory);
     return EXIT_DONE;
+}
+
+bool ete_is_approving(const struct cli *cli)
+{
+    return cli->command->run == ete_approve;
 }
 
 enum exit_code ete_approve(struct cli *cli)

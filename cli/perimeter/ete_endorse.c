@@ -241,6 +241,12 @@ enum exit_code ete_endorse(struct cli *cli)
                                    "name the operator's request; the other holders' signatures "
                                    "are read from REQUEST.endorsement");
     }
+    if (refusal.code == REFUSAL_REQUEST_NOT_FRESH && ete_is_approving(cli)) {
+        return report_refusal_with(
+            cli, "sign this approval", &refusal,
+            "check that you gave the key holders' challenge; if so, have the "
+            "operator run `tccpctl site apply` with that --challenge");
+    }
     CLI_TRY(cli_check_either(cli, what, status, &refusal));
     return endorse(cli, &signing, manifest, &request, bytes_view(&bytes), out_path);
 }

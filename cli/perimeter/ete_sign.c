@@ -235,10 +235,27 @@ static void changes_show(const struct cli *cli, const struct manifest *manifest,
     }
     /* `ete approve` has no --previous, and its summary says what this key sees for the first time.
      */
-    if (!before && manifest->version > 1 && cli->command->run != ete_approve) {
+    if (!before && manifest->version > 1 && !ete_is_approving(cli)) {
         client_alert(&cli->client, "previous-missing",
                      "this does not show what was added or removed; to see that, give the "
                      "manifest in force as --previous");
+    }
+}
+
+static void age_warn(const struct cli *cli, struct view ledger, const struct manifest *manifest)
+{
+    const uint64_t latest = ledger_highest(ledger, LEDGER_MANIFEST);
+
+    if (ledger_highest(ledger, LEDGER_ENDORSEMENT) > manifest->epoch) {
+        client_alert(&cli->client, "seed-replaced",
+                     "you have endorsed a later epoch; if that has begun, sign this manifest only "
+                     "to restore an earlier backup");
+    }
+    if (latest > manifest->version) {
+        client_alert(&cli->client, "manifest-outdated",
+                     "this is the old version %" PRIu64 ", and you have signed version %" PRIu64
+                     " since; check that you were given the current file",
+                     manifest->version, latest);
     }
 }
 
@@ -293,11 +310,7 @@ enum exit_code ete_sign(struct cli *cli)
     }
     CLI_TRY(closed_review_run(&review));
     CLI_TRY(strict_review_run(&review, NULL, &strict));
-    if (ledger_highest(bytes_view(&review.ledger), LEDGER_ENDORSEMENT) > file.manifest->epoch) {
-        client_alert(&cli->client, "seed-replaced",
-                     "you have endorsed a later epoch; if that has begun, sign this manifest only "
-                     "to restore an earlier backup");
-    }
+    age_warn(cli, bytes_view(&review.ledger), file.manifest);
     CLI_TRY(confirm(cli, "Sign version %" PRIu64 " of epoch %" PRIu64, file.manifest->version,
                     file.manifest->epoch));
     CLI_TRY(ledger_note(cli, signing.key_path, LEDGER_MANIFEST, file.manifest->version,

@@ -1,9 +1,11 @@
 /* `ete succeed`: other keys for the same perimeter, signed by one of those in force. Offline. */
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
+#include "cli/perimeter/inventory_review.h"
 #include "cli/perimeter/ledger.h"
 #include "cli/perimeter/perimeter_commands.h"
 #include "cli/perimeter/signing.h"
+#include "cli/perimeter/strict_rules.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -170,6 +172,25 @@ static enum exit_code strict_threshold_review(const struct cli *cli, const struc
                : EXIT_DONE;
 }
 
+static enum exit_code former_members_review(const struct cli *cli, const struct signing *signing)
+{
+    const struct refusal refusal = refusal_make(
+        REFUSAL_NOT_STRICT, "a member has left with a copy of the seed, which the new keys would "
+                            "not know when they withdraw its image");
+    OWN(inventory) struct inventory inventory = {0};
+    OWN(bytes) struct bytes ledger = {0};
+
+    CLI_TRY(ledger_load(cli, signing->key_path, &ledger));
+    if (!ledger_has_strict_mode(bytes_view(&ledger))) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(inventory_load(cli, signing->key_path, &inventory));
+    if (inventory.manifest && seed_copies_bar_succession(bytes_view(&ledger), inventory.manifest)) {
+        return report_refusal_with(cli, "sign this succession", &refusal, STRICT_HINT_LAPSE);
+    }
+    return EXIT_DONE;
+}
+
 /* What the document says; STATUS_OK promises that it would be the next succession. */
 static enum exit_code describe(const struct cli *cli, const struct signing *signing,
                                struct view document, struct value *object)
@@ -266,6 +287,7 @@ enum exit_code ete_succeed(struct cli *cli)
     CLI_TRY(describe(cli, &signing, job.document, object));
     number = signing.files.root.succession + 1;
     digest = sha256(job.document);
+    CLI_TRY(former_members_review(cli, &signing));
     CLI_TRY(rival_review(cli, &signing, number, &digest));
     CLI_TRY(confirm(cli, "Replace the current keys with these"));
     succession_note(cli, &signing, number, &digest);

@@ -122,11 +122,6 @@ bool inventory_review_was_given(const struct inventory_review *review, enum imag
 
 /* --- the manifest --- */
 
-static bool is_approval(const struct inventory_review *review)
-{
-    return review->cli->command->run == ete_approve;
-}
-
 /* No hint has the value to be added: copied from there, it would be the operator's word. */
 static const char *unknown_hint(const struct inventory_review *review, Tccp__InventoryKind kind)
 {
@@ -137,7 +132,7 @@ static const char *unknown_hint(const struct inventory_review *review, Tccp__Inv
         return "build the image without the option that causes this (appliance/README.md); if the "
                "key holders have agreed on it, run `" INVENTORY_COMMAND " --deviation WORD`";
     }
-    if (may_adopt && is_approval(review)) {
+    if (may_adopt && ete_is_approving(review->cli)) {
         return "this key has no inventory yet; repeat the command with --adopt to trust the TPMs "
                "and firmware of the manifest in force";
     }
@@ -148,7 +143,8 @@ static const char *unknown_hint(const struct inventory_review *review, Tccp__Inv
     }
     if (kind == INVENTORY_KIND(CA)) {
         return "get the certificate from the manufacturer yourself, and run `" INVENTORY_COMMAND
-               " FILE`";
+               " FILE`; add the hosts' directories from `tccpctl host evidence` too, if you have "
+               "not yet";
     }
     if (kind == INVENTORY_KIND(TPM)) {
         return "if you know that this server is real and protected, read the EK from its console, "
@@ -164,9 +160,11 @@ static struct phrase objection_hint(const struct inventory_review *review,
 {
     const Tccp__InventoryEntry *entry = objection->withdrawn;
     const char *general =
-        is_approval(review)
+        ete_is_approving(review->cli)
             ? "either your build differs from the operator's, or the manifest allows an image that "
-              "the approval does not name; compare the digests above with the operator's"
+              "the approval does not name; compare the versions, NTS servers and digests above "
+              "with "
+              "those of the operator's build"
             : "give your own build of each image that hosts may boot as --image; `tccpctl policy "
               "predict` writes their policies";
 
@@ -186,6 +184,10 @@ static struct phrase objection_hint(const struct inventory_review *review,
     }
     if (review->manifest->development) {
         return phrase_of("a closed epoch never has `development = yes`");
+    }
+    /* An approval brings the logs of its firmware, and has no --like. */
+    if (ete_is_approving(review->cli) && !*objection->refusal.finding.seen) {
+        return phrase_of("%s", general);
     }
     return phrase_of("%s", firmware_review_hint(&objection->refusal, general).text);
 }
@@ -248,7 +250,8 @@ enum exit_code inventory_review_derive(struct inventory_review *review)
             CLI_TRY(image_review(review, review->inventory.message->entries[index]->source, image));
         }
     }
-    return is_approval(review) && !review->is_in_force ? named_images_review(review) : EXIT_DONE;
+    return ete_is_approving(review->cli) && !review->is_in_force ? named_images_review(review)
+                                                                 : EXIT_DONE;
 }
 
 enum exit_code inventory_review_show(const struct inventory_review *review)

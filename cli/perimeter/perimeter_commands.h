@@ -10,6 +10,8 @@ enum exit_code ete_inventory(struct cli *cli);
 /* Makes the hardware of this manifest a part of the key's inventory, after a confirmation. */
 enum exit_code inventory_adopt(struct cli *cli, const char *manifest_path);
 enum exit_code ete_approve(struct cli *cli);
+/* Whether `ete approve` is running this command, so that hints must suit a site. */
+bool ete_is_approving(const struct cli *cli);
 enum exit_code ete_recover(struct cli *cli);
 enum exit_code ete_succeed(struct cli *cli);
 enum exit_code perimeter_draft(struct cli *cli);

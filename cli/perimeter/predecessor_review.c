@@ -8,6 +8,7 @@
 #include "lib/base/protobuf.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 /* Leaves *ret_manifest alone if there is none, or if the current keys have not completed it. */
 static enum exit_code complete_manifest_load(const struct inventory_review *review,
@@ -106,7 +107,7 @@ static enum exit_code doubt_report(const struct inventory_review *review, const 
 
     if (ledger_has_strict_mode(review->ledger) && !option_is_set(cli, "allow-unseen")) {
         const struct refusal refusal = refusal_make(REFUSAL_NOT_STRICT, "%s", doubt);
-        const char *first = cli->command->run == ete_approve
+        const char *first = ete_is_approving(cli)
                                 ? ""
                                 : "give the signed manifest in force as --previous; otherwise, ";
 
@@ -120,15 +121,39 @@ static enum exit_code doubt_report(const struct inventory_review *review, const 
     return EXIT_DONE;
 }
 
+/* The operator could hold back the later manifest, and undo this one's withdrawals with it. */
+static enum exit_code order_refuse(const struct inventory_review *review, uint64_t latest)
+{
+    const struct refusal refusal =
+        refusal_make(REFUSAL_OLD_VERSION,
+                     "this is version %" PRIu64 ", but this key has reviewed version %" PRIu64,
+                     review->manifest->version, latest);
+
+    return report_refusal_with(
+        review->cli, review->action, &refusal,
+        ete_is_approving(review->cli)
+            ? "ask the operator for the current approval; if this is the one, they remove "
+              "state/pending to get the next version"
+            : phrase_of("give the manifest a version above %" PRIu64, latest).text);
+}
+
 enum exit_code predecessor_review(const struct inventory_review *review)
 {
     const struct manifest *last = review->inventory.manifest;
     const uint64_t version = review->manifest->version;
     OWN(manifest) struct manifest *before = NULL;
     struct phrase doubt = {""};
+    const uint64_t latest =
+        MAX(last ? last->version : 0, ledger_highest(review->ledger, LEDGER_MANIFEST));
     uint64_t first_unseen;
 
-    if (!last || review->request.is_signed || version <= last->version) {
+    if (review->request.is_signed) {
+        return EXIT_DONE;
+    }
+    if (version < latest) {
+        return order_refuse(review, latest);
+    }
+    if (!last || version == last->version) {
         return EXIT_DONE;
     }
     CLI_TRY(complete_manifest_load(review, &before));
@@ -138,8 +163,7 @@ enum exit_code predecessor_review(const struct inventory_review *review)
     /* The key's own last version counts as unseen, because others may have completed a rival. Only
      * `ete sign` outside strict mode does not insist on that, since its --previous is optional. */
     first_unseen = before ? before->version + 1 : last->version;
-    if (!before && review->cli->command->run != ete_approve &&
-        !ledger_has_strict_mode(review->ledger)) {
+    if (!before && !ete_is_approving(review->cli) && !ledger_has_strict_mode(review->ledger)) {
         first_unseen++;
     }
     if (first_unseen < version) {

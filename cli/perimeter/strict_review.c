@@ -113,7 +113,7 @@ static enum exit_code omission_review(const struct strict_review *review,
                                       const struct closed_review *closed)
 {
     if (!file_exists(closed->out_path) || !file_exists(review->path) ||
-        closed->cli->command->run == ete_approve) {
+        ete_is_approving(closed->cli)) {
         return EXIT_DONE;
     }
     return report(closed->cli, EXIT_FAILED, "give --strict to sign it too, or else remove it",

@@ -5,10 +5,6 @@
 #include <endian.h>
 #include <inttypes.h>
 
-#define HINT_LAPSE                                                                                 \
-    "have the seed replaced, or let strict mode lapse until then with `ete sign --lapse` on a "    \
-    "new manifest (in a site file, `strict = false`)"
-
 enum status strict_image_check(const struct image_identity *image, uint64_t succession_min,
                                struct refusal *ret_refusal)
 {
@@ -118,6 +114,23 @@ struct seed_copies seed_copies_find(struct view ledger, const struct manifest *m
     return copies;
 }
 
+bool seed_copies_bar_succession(struct view ledger, const struct manifest *last)
+{
+    struct reader reader = reader_of(ledger);
+    struct digest member;
+
+    if (!ledger_has(ledger, LEDGER_STRICT, last->epoch, NULL) ||
+        ledger_has(ledger, LEDGER_LAPSED, last->epoch, NULL)) {
+        return false;
+    }
+    while (ledger_next(&reader, LEDGER_MEMBER, last->epoch, &member)) {
+        if (!lists_member(last, &member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- the statement --- */
 
 static bool ledger_says(const struct signer_facts *facts, enum ledger_kind kind)
@@ -205,7 +218,7 @@ static struct strict_objection epoch_objection(const struct signer_facts *facts)
         return objection_of(refusal_make(REFUSAL_NOT_STRICT,
                                          "a withdrawn boot may open the seed of a member that has "
                                          "left the manifest"),
-                            HINT_LAPSE);
+                            STRICT_HINT_LAPSE);
     }
     return (struct strict_objection){0};
 }
@@ -218,7 +231,7 @@ static struct strict_objection pending_objection(const struct signer_facts *fact
                 refusal_make(REFUSAL_NOT_STRICT, "%s has not confirmed the last withdrawal",
                              facts->manifest->members[i].name),
                 "give `ete endorse` that member's request as --confirmation; if it is "
-                "lost, " HINT_LAPSE);
+                "lost, " STRICT_HINT_LAPSE);
         }
     }
     return images_objection(facts, facts->root->succession);
@@ -234,6 +247,13 @@ struct strict_objection strict_objection_find(const struct signer_facts *facts,
         return objection;
     }
     if (mode == STRICT_LAPSED) {
+        /* A lapse binds the members and this key to the rules of strict mode for good. */
+        if (strict_mode_default(facts) == STRICT_OFF) {
+            return objection_of(
+                refusal_make(REFUSAL_NOT_STRICT, "it cannot lapse, because this key has never "
+                                                 "seen it in force"),
+                "if the perimeter is strict, give its statement as --strict-statement");
+        }
         if (strict_mode_known(facts) != STRICT_LAPSED &&
             ledger_has(facts->ledger, LEDGER_STRICT, manifest->epoch, &manifest->digest)) {
             return objection_of(

@@ -13,7 +13,8 @@
  *   the earlier statement in force.
  *
  * A key judges only by its own ledger. That is enough, because the threshold is a majority: the
- * signers of a statement include a signer of each earlier manifest.
+ * signers of a statement include a signer of each earlier manifest. A succession can end that
+ * overlap, so a key signs none while it knows of a member that has left.
  */
 #ifndef TCCP_CLI_STRICT_RULES_H
 #define TCCP_CLI_STRICT_RULES_H
@@ -21,6 +22,10 @@
 #include "cli/policy/closed_image.h"
 
 #include "lib/perimeter/strict_mode.h"
+
+#define STRICT_HINT_LAPSE                                                                          \
+    "have the seed replaced, or let strict mode lapse until then with `ete sign --lapse` on a "    \
+    "new manifest (in a site file, `strict = false`)"
 
 /* Refuses with not-strict. The detail continues a sentence that begins with the image's name. */
 WARN_UNUSED enum status strict_image_check(const struct image_identity *image,
@@ -36,6 +41,9 @@ struct seed_copies {
 /* `confirmed` says, in the manifest's order, which members have just confirmed this manifest. */
 struct seed_copies seed_copies_find(struct view ledger, const struct manifest *manifest,
                                     const bool confirmed[MANIFEST_MEMBER_COUNT_MAX]);
+/* Whether a member has left a strict epoch, up to the key's last manifest. A succession leads to a
+ * withdrawal, and the new keys would not know that this member cannot confirm it. */
+bool seed_copies_bar_succession(struct view ledger, const struct manifest *last);
 /* These are the digests of the entries LEDGER_BOOT, and LEDGER_MEMBER or LEDGER_RETIRED. */
 struct digest seed_copies_boot(const struct pcr_policy *policy, unsigned pcr, size_t index);
 struct digest seed_copies_member(const struct manifest *manifest, size_t index);

@@ -32,6 +32,7 @@ struct site {
     struct perimeter_root
         root; /* It has the successions of ete/ or of the bundle, if those are more. */
     char perimeter[PERIMETER_ID_TEXT_SIZE];
+    uint64_t endorsed_until_s; /* It is 0 before the founding. */
     /* The coordinator has no statement on strict mode, although it has had one. */
     bool lacks_strict_statement;
     /* What the site waits for, as a stable code and as a sentence. The code is NULL otherwise. */

@@ -88,6 +88,8 @@ static enum exit_code perimeter_read(struct site_pass *pass)
         return EXIT_DONE;
     }
     pass->threshold = pass->bundle->root.threshold;
+    site->endorsed_until_s =
+        pass->bundle->has_endorsement ? pass->bundle->endorsement.not_after_s : 0;
     CLI_TRY(site_strict_check_file(site));
     CLI_TRY(site_strict_check_perimeter(site, pass->bundle->manifest));
     if (pass->bundle->manifest->epoch > site_epoch(site)) {
@@ -506,9 +508,13 @@ static enum exit_code passes_run(struct site *site, struct site_hosts *hosts)
 
 static enum exit_code outcome_show(const struct site *site)
 {
-    static const struct column columns[] = {
-        {"SITE", "name", 0},     {"PERIMETER", "perimeter", 0}, {"VERSION", "version", 0},
-        {"STRICT", "strict", 0}, {"WAITS FOR", "waits_for", 0}, {NULL, NULL, 0}};
+    static const struct column columns[] = {{"SITE", "name", 0},
+                                            {"PERIMETER", "perimeter", 0},
+                                            {"VERSION", "version", 0},
+                                            {"STRICT", "strict", 0},
+                                            {"ENDORSED UNTIL", "endorsement_not_after", 0},
+                                            {"WAITS FOR", "waits_for", 0},
+                                            {NULL, NULL, 0}};
     OWN(value) struct value *object = value_object();
 
     if (!site->waits_for) {
@@ -519,6 +525,7 @@ static enum exit_code outcome_show(const struct site *site)
     value_set_string(object, "perimeter", site->perimeter);
     value_set_string(object, "version", site_string(site, "version"));
     value_set_string(object, "strict", strict_mode_name(site_strict_shown(site)));
+    value_set_time(object, "endorsement_not_after", site->endorsed_until_s);
     value_set_string(object, "waits_for", site->waits_for);
     value_set_string(object, "text", site->waits_for ? site->waiting.text : NULL);
     CLI_TRY(output_object(site->cli, object, columns));

@@ -72,7 +72,7 @@ static enum exit_code issue(const struct site *site, const struct site_policy *p
         CLI_TRY(site_run(site, "perimeter show --allow-expired --closed " STATEMENT " --wait"));
         CLI_TRY(part_load(site, parts, STATEMENT, &approval->closed));
     }
-    if (has_statement && site_strict_in_force() != STRICT_OFF) {
+    if (has_statement && site_strict_shown(site) != STRICT_OFF) {
         CLI_TRY(site_run(site, "perimeter show --allow-expired --strict " STATEMENT STRICT_SUFFIX
                                " --wait"));
         CLI_TRY(part_load(site, parts, STATEMENT STRICT_SUFFIX, &approval->strict));
@@ -179,13 +179,16 @@ enum exit_code site_approval_await(struct site *site, size_t threshold)
                          "right one there, or remove it to get a fresh copy");
     }
     if (approval_signature_count(returned) < threshold) {
-        return site_wait(site, "key-holders",
-                         "the %s has %zu of %zu signatures; each key holder runs `tccpctl ete "
-                         "approve " TRAVELLING " --key KEY%s`, and the last one returns that file",
-                         pending->manifest.len > 0 ? "manifest" : "endorsement",
-                         approval_signature_count(returned), threshold,
-                         pending->request.len > 0 && pending->closed.len > 0 ? " --challenge HEX"
-                                                                             : "");
+        const bool is_manifest = pending->manifest.len > 0;
+        const bool is_renewal = !is_manifest && pending->closed.len > 0;
+
+        return site_wait(
+            site, "key-holders",
+            "the %s has %zu of %zu signatures; pass the file `" TRAVELLING "` from one key holder "
+            "to the next%s, and have each run `tccpctl ete approve " TRAVELLING " --key KEY%s`",
+            is_manifest ? "manifest" : "endorsement", approval_signature_count(returned), threshold,
+            is_manifest || is_renewal ? "" : ", among those who signed the manifest",
+            is_renewal ? " --challenge HEX" : "");
     }
     (void)unlink(SITE_SIGNED ".closed");
     if (returned->signed_closed.len > 0) {

@@ -262,7 +262,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
         remark_prepend(object, "rescue boot");
     }
     if (vm->needs_consent && vm_has_ended(vm)) {
-        remark_prepend(object, "needs an owner's consent to start");
+        remark_prepend(object, "needs an owner's consent after a possible rollback");
     }
     if (vm->backup_overdue) {
         remark_prepend(object, "backup overdue");

@@ -27,8 +27,9 @@
 #define NO_RIVAL 8    /* A key signs one manifest of each version. */
 #define PREDECESSOR 9 /* A key also heeds the withdrawals of the manifest before, which it may have skipped. */
 #define COMPLETE 10   /* That manifest has all its signatures, */
-#define ADJACENT 11   /* and no version lies between the two. */
-#define NO_PROBE 12   /* This is no rule. Its variant shows that a restored entry can return. */
+#define ADJACENT 11   /* and no version lies between the two, or only an unused one. */
+#define ORDER 12      /* A key signs no version below its last one. */
+#define NO_PROBE 13   /* This is no rule. Its variant shows that a restored entry can return. */
 #define rule(name) (without != name)
 
 #define IMAGE 0
@@ -102,11 +103,15 @@ inline sign(k, allows, before_allows) {
     returns_check()
 }
 
-/* The operator shows the key a manifest as the one before. With ADJACENT, that can only be of the version before. */
-#define before(bit) (rule(ADJACENT) || version == 1 || is_complete(version - 1, bit) -> version - 1 : version - 2)
+/* The operator shows the key a manifest as the one before. With ADJACENT, it can skip a version only if the other
+ * holders confirm that nobody has signed that one, and that all have signed the one before. */
+#define may_skip(bit) (!rule(ADJACENT) || (signers(version - 1, 0) | signers(version - 1, 1)) == 0 && \
+                                              signers(version - 2, bit) == 7)
+#define before(bit) (version == 1 || is_complete(version - 1, bit) || !may_skip(bit) -> version - 1 : version - 2)
 
 inline review(k, allows, before_allows) {
     (signers(version, allows) >> k & 1) == 0 && ((signers(version, !allows) >> k & 1) == 0 || !rule(NO_RIVAL)) &&
+    (version >= last_version[k] || !rule(ORDER)) &&
     (is_complete(before(before_allows), before_allows) || !rule(COMPLETE) || !rule(PREDECESSOR)) && has_turn(k) ->
     n = before(before_allows);
     if

@@ -28,6 +28,7 @@ claims=(
     "$returned|an_image_returns_through_a_key_that_skipped_its_withdrawal"
     "$returned|an_image_returns_after_a_forged_predecessor"
     "$returned|an_image_returns_after_an_outdated_predecessor"
+    "$returned|an_image_returns_if_its_withdrawal_has_a_lower_version_than_a_withheld_manifest"
     "$returned|a_restored_image_can_return"
 )
 for rule in "${!claims[@]}"; do

@@ -171,6 +171,23 @@ three_keys() {
     [[ $what == *"member image 1"* && $what == *"node image 1"* && $what == *TPM* && $what == *"PCR 0"* ]]
 }
 
+@test "a withdrawal cannot be signed below a version that the operator holds back" {
+    draft 1 "1 2" node-{1,2}-plain.policy
+    sign 1 "${shown[@]}"
+    cp manifest first
+    draft 3 "1 2" node-{1,2}-plain.policy
+    sign 1
+    draft 2 2 node-2-plain.policy
+    refuses "this is version 2, but this key has reviewed version 3" sign 1
+    [ ! -e manifest.signed ]
+    cp first manifest
+    run -0 sign 1
+    [[ $output == *"this is the old version 1, and you have signed version 3 since"* ]]
+    draft 4 2 node-2-plain.policy
+    run -0 sign 1
+    [[ $output == *"Withdrawn:"*"member image 1 ("* ]]
+}
+
 @test "a holder is warned when the manifest before is withheld, incomplete or cannot be checked" {
     local previous
 

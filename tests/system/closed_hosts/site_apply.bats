@@ -87,6 +87,7 @@ refused() {
     month_continue allow withdraw endorse
     is_strict yes
     grep 'must be settled .* tc1 has not confirmed' screens
+    [ "$(jq -r .endorsement_not_after outcome)" = "$(operator status -o json | jq -r .endorsement_not_after)" ]
 }
 
 @test "each change of a renewal's approval is refused, named on the screen, or known to be harmless" {
@@ -112,6 +113,16 @@ refused() {
     grep -x 'needs-strict = true' client.conf
     mv withheld state/signed.strict
     waits_for null
+    is_strict yes
+}
+
+@test "it also is if the site needs a new manifest after such a recovery" {
+    only_with_all
+    operator host wipe tc1 --yes
+    cp first.backup state/coordinator.backup
+    guide 'Recover from a backup'
+    site_set version '"2b"'
+    month_continue allow withdraw endorse
     is_strict yes
 }
 

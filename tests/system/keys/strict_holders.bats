@@ -64,6 +64,7 @@ mode() {
     refuses 'n1 is an ordinary host' sign 1 --strict
     sed -i '/^node /d' hosts
     draft 2 member.efi
+    refuses 'never seen it in force' sign 1 --lapse
     refuses 'has not verified' sign 3 --strict --image member.efi --closed request.endorsement.closed
     [ ! -e manifest.signed ]
 }
@@ -122,6 +123,19 @@ mode() {
     [ "$(mode)" = yes ]
     renewal_ask tc1 request
     refuses 'does not pin succession 1' endorse 1
+}
+
+@test "no succession is signed after a member has left, because the new keys would not know of it" {
+    cp -a ete ete.before
+    cp hosts hosts.before
+    sed -i '/^member tc2/d' hosts
+    draft 5 member.efi
+    sign 1
+    refuses 'a member has left with a copy of the seed' \
+        perimeter_tool ete succeed --remove ete/key-4.pem.pub --key ete/key-1.pem --yes
+    rm -r ete
+    mv ete.before ete
+    mv hosts.before hosts
 }
 
 @test "a withdrawal that a member has not confirmed gets no more time" {

@@ -237,6 +237,20 @@ TEST(a_member_may_leave_but_the_next_withdrawal_needs_a_lapse_or_a_rotation)
     assert_agreed(ask(&holder, STRICT_ON, ALL));
 }
 
+TEST(a_member_that_has_left_bars_a_succession_until_a_lapse)
+{
+    static struct holder holder;
+
+    strict_holder_begin(&holder);
+    assert_false(seed_copies_bar_succession(holder.facts.ledger, &holder.manifest));
+    manifest_next(&holder, 0xb, 0x1);
+    sign(&holder, "strict", 0);
+    assert_true(seed_copies_bar_succession(holder.facts.ledger, &holder.manifest));
+    manifest_next(&holder, 0xb, 0x1);
+    sign(&holder, "lapsed", 0);
+    assert_false(seed_copies_bar_succession(holder.facts.ledger, &holder.manifest));
+}
+
 TEST(a_lapse_needs_a_new_manifest)
 {
     static struct holder holder;
