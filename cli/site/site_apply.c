@@ -377,6 +377,7 @@ static enum exit_code maintain(struct site_pass *pass)
         return site_pass_changed(pass);
     }
     CLI_TRY(site_hosts_configure(pass->site, pass->hosts));
+    CLI_TRY(site_strict_restore(pass->site, &pass->policy));
     CLI_TRY(site_users_add(pass->site));
     if (!is_renewing) {
         CLI_TRY(site_manifest_settle(pass));

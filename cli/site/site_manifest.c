@@ -143,14 +143,6 @@ static void inventory_needs_show(const struct site_pass *pass, const struct mani
     }
 }
 
-/* A coordinator that was recovered from a backup lacks the reference sets of later manifests, and
- * their statement on strict mode. */
-static enum exit_code coordinator_complete(const struct site_pass *pass)
-{
-    CLI_TRY(site_policy_upload(pass->site, &pass->policy));
-    return site_strict_restore(pass->site);
-}
-
 enum exit_code site_manifest_settle(struct site_pass *pass)
 {
     const enum strict_mode proposal = site_strict_proposal(
@@ -169,7 +161,8 @@ enum exit_code site_manifest_settle(struct site_pass *pass)
     if (!manifest && in_force && !begins_lapse && next.version == in_force->version + 1) {
         CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
         if (matches) {
-            return pass->is_founded ? coordinator_complete(pass) : EXIT_DONE;
+            /* A coordinator that was recovered from a backup lacks the sets of later manifests. */
+            return pass->is_founded ? site_policy_upload(pass->site, &pass->policy) : EXIT_DONE;
         }
     }
     if (manifest && site_approval_proposal(pass->pending) == proposal) {

@@ -2,7 +2,6 @@
 
 #include "cli/host/host_uki.h"
 #include "cli/perimeter/strict_rules.h"
-#include "cli/site/site_approval.h"
 
 #include "lib/client/base/files.h"
 #include "lib/perimeter/memory_text.h"
@@ -10,6 +9,9 @@
 #include <string.h>
 
 #define RECORD "strict"
+/* The statements that belong to SITE_BUNDLE. */
+#define KEPT "state/in-force"
+#define KEPT_STATEMENTS " --closed " KEPT ".closed --strict " KEPT STRICT_SUFFIX
 #define AND_VERSION ", and raise `version` if its images are built already"
 
 enum strict_mode site_strict_in_force(void)
@@ -34,21 +36,23 @@ enum exit_code site_strict_remember(struct site *site, struct view shown)
         const char *name = strict_mode_name(mode);
 
         if (view_contains(shown, phrase_of("\nstrict: \"%s\"", name).text)) {
-            return site_remember(site, RECORD, name);
+            CLI_TRY(site_remember(site, RECORD, name));
+            return site_run(site, "perimeter show --allow-expired" KEPT_STATEMENTS SITE_PATIENTLY);
         }
     }
     site->lacks_strict_statement = site_strict_in_force() != STRICT_OFF;
     return EXIT_DONE;
 }
 
-enum exit_code site_strict_restore(struct site *site)
+enum exit_code site_strict_restore(struct site *site, const struct site_policy *policy)
 {
-    if (!site->lacks_strict_statement || !file_exists(SITE_SIGNED STRICT_SUFFIX)) {
+    if (!site->lacks_strict_statement || !file_exists(KEPT STRICT_SUFFIX)) {
         return EXIT_DONE;
     }
     note(site->cli, "Applying the statement on strict mode again, which the coordinator has lost.");
-    CLI_TRY(site_run(site, "perimeter apply --closed " SITE_SIGNED
-                           ".closed --strict " SITE_SIGNED STRICT_SUFFIX " --yes" SITE_PATIENTLY));
+    /* The members check the nodes' reference sets for it. */
+    CLI_TRY(site_policy_upload(site, policy));
+    CLI_TRY(site_run(site, "perimeter apply" KEPT_STATEMENTS " --yes" SITE_PATIENTLY));
     site->lacks_strict_statement = false;
     return EXIT_DONE;
 }

@@ -24,11 +24,10 @@ static inline bool site_wants_strict(const struct site *site)
 enum strict_mode site_strict_in_force(void);
 /* The same, but STRICT_OFF while the coordinator lacks that statement. */
 enum strict_mode site_strict_shown(const struct site *site);
-/* `shown` is the output of `perimeter show` in YAML. */
+/* Also keeps a copy of the statements. `shown` is the output of `perimeter show` in YAML. */
 enum exit_code site_strict_remember(struct site *site, struct view shown);
-/* Gives the coordinator the last signed statement if it lacks one. It needs the reference sets of
- * the manifest in force first. */
-enum exit_code site_strict_restore(struct site *site);
+/* Gives those copies to a coordinator that lacks them after a recovery from a backup. */
+enum exit_code site_strict_restore(struct site *site, const struct site_policy *policy);
 
 /* Each of these reports what keeps the site from being strict, with the line of its file. The first
  * needs nothing else, the second needs the root, and the third the images of the site's version.

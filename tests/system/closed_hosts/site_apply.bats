@@ -107,11 +107,11 @@ refused() {
     operator host wipe tc1 --yes
     cp first.backup state/coordinator.backup
     guide 'Recover from a backup'
-    mv state/signed.strict withheld
+    mv state/in-force.strict withheld
     waits_for challenge
     is_strict no
     grep -x 'needs-strict = true' client.conf
-    mv withheld state/signed.strict
+    mv withheld state/in-force.strict
     waits_for null
     is_strict yes
 }
