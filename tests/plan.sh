@@ -11,7 +11,7 @@ sanitized_tests=(ceph disks recovery lifecycle test_client image_store scheduled
 memory_tests=(test_secrets_in_memory test_store)
 # The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
 first_tests=(closed_node tpm clock test_replica quickstart host_profile faults migration_faults health sequences
-    'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web verity 'tests/system/*')
+    'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web 'tests/system/*')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
     closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade)
@@ -49,7 +49,7 @@ part plain "Upgrades and packages" test_upgrade_older upgrade ssh_keys_upgrade t
 part plain "Playbooks in a lab" 'tests/lab/*'
 part plain "Debian 13 and QEMU 10" test_debian_13 test_quickstart_qemu_10
 part plain "The demo under KVM, and with a guest that hangs" quickstart_kvm quickstart_silent
-part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs busy_migration
+part alone "Booted hosts with Secure Boot, KVM and NFS" whole_boot nfs verity busy_migration
 part plain "Closed hosts: images and the demo" closed_node closed_image closed_iommu closed_quickstart clock_rate
 part plain "Closed hosts: tampering, servers and rotation" closed_tampering closed_rotation closed_server
 part alone "Closed hosts: power cuts during updates" TCCP_REBOOTS=10 closed_reboots

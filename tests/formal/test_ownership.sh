@@ -4,6 +4,8 @@
 set -uo pipefail
 
 model=${TOP_SRCDIR:?}/tests/formal/ownership.pml
+# shellcheck source=tests/formal/unchanged.sh
+. "$TOP_SRCDIR/tests/formal/unchanged.sh"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 count=0
@@ -75,9 +77,13 @@ if [ "${TCCP_CHECK_LEVEL:-normal}" = all ]; then
 else
     withdrawals+=(-DMIGRATIONS_MAX=1)
 fi
-withdrawn=$(verify -O2 withdrawn "${withdrawals[@]}")
-holds a_withdrawn_grant_serves_no_more "$withdrawn"
-reaches_everything "$withdrawn"
+if is_unchanged ownership.pml; then
+    result ok 'a_withdrawn_grant_serves_no_more # SKIP unchanged since the release'
+else
+    withdrawn=$(verify -O2 withdrawn "${withdrawals[@]}")
+    holds a_withdrawn_grant_serves_no_more "$withdrawn"
+    reaches_everything "$withdrawn"
+fi
 breaks without_generations_two_copies_run "$two_run" a -DWITHOUT_A
 breaks a_source_that_resumes_by_itself_makes_two_copies "$two_run" b -DWITHOUT_B
 breaks a_losing_copy_destroyed_too_early_loses_the_vm "$vm_lost" c -DWITHOUT_C

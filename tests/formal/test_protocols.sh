@@ -4,6 +4,8 @@ set -uo pipefail
 export LC_ALL=C
 
 here=$(dirname "${BASH_SOURCE[0]}")
+# shellcheck source=tests/formal/unchanged.sh
+. "$here/unchanged.sh"
 count=0
 existing_tests=$(grep -rhE --include='*.c' --include='*.bats' '^([A-Z_]*TEST[A-Z_]*\(|@test )' "$here/.." |
     sed -nE -e 's/^[A-Z_]+\(([a-z0-9_]+)[,)].*/\1/p' -e 's/^@test "(.*)" \{$/\1/p' | sort -u)
@@ -53,6 +55,10 @@ omissions()
 [ $# != 0 ] || set -- "$here"/*.p
 for model; do
     result "${model##*/}: every check has a variant and a test that exists" "$(omissions "$model" 2>&1)"
+    if is_unchanged "${model##*/}" operator.ax tpm.ax prove; then
+        result "${model##*/}: its claims hold # SKIP unchanged since the release" ''
+        continue
+    fi
     while read -r _ kind name _ goal; do
         case $kind in
         possible:) expect Proof "$name is possible" "$model" "$name" ;;

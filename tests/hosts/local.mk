@@ -10,7 +10,8 @@ tests/hosts/closed_%.log: TEST_LIMIT_S = 7200
 LONG_TESTS += %D%/whole_boot.bats
 # With --all it boots nine machines, and others may want the processor.
 tests/hosts/whole_boot.log: TEST_LIMIT_S = 3600
-TESTS += %D%/nfs.bats %D%/verity.bats
+TESTS += %D%/nfs.bats
+LONG_TESTS += %D%/verity.bats
 tests/hosts/verity.log: TEST_LIMIT_S = 1200
 LONG_TESTS += %D%/busy_migration.bats
 tests/hosts/busy_migration.log: TEST_LIMIT_S = 1200

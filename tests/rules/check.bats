@@ -133,6 +133,7 @@ ran() {
 }
 
 @test "a crash names the command that repeats it with the settings of its part, which leaves the part's result" {
+    only_with_all
     echo 'kill -KILL $$' >build/two
     checks 1 failed --part 1
     [[ $output == *'about 3 hours'*$'FAILED tests/system/two\n   To repeat it: ./check --part 1 tests/system/two\n'* ]]
@@ -176,6 +177,7 @@ ran() {
 }
 
 @test "a part repeats only what failed, until the sources change or it is told to" {
+    only_with_all
     echo 'echo not ok' >build/two
     checks 1 '1 passed, 1 failed' --part 1
     rm build/two
@@ -191,6 +193,7 @@ ran() {
 }
 
 @test "an interruption ends the tests and their daemons, and the next run continues" {
+    only_with_all
     program bin/weed </dev/null
     echo 'setsid sleep 600 & echo $! >daemon.pid; echo $$ >two.pid; exec sleep 600' >build/two
     process_start check "${as_user[@]}" ./check --all
@@ -218,6 +221,7 @@ ran() {
 }
 
 @test "SeaweedFS is skipped if it cannot be had, is installed once, and reaches its test through sudo" {
+    only_with_all
     sed -i '/^part plain/d' tests/plan.sh
     checks 0 '2 passed, 0 failed' --all
     [[ $output == *'skipped: seaweedfs: image_store_s3.bats needs SeaweedFS'* ]]
