@@ -163,8 +163,7 @@ static struct phrase objection_hint(const struct inventory_review *review,
         ete_is_approving(review->cli)
             ? "either your build differs from the operator's, or the manifest allows an image that "
               "the approval does not name; compare the versions, NTS servers and digests above "
-              "with "
-              "those of the operator's build"
+              "with those of the operator's build"
             : "give your own build of each image that hosts may boot as --image; `tccpctl policy "
               "predict` writes their policies";
 
