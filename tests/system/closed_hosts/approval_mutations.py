@@ -22,11 +22,13 @@ from approval_messages import (SCHEMA, Field, Holder, Message, Value, approval_d
 
 OTHER_PCRS = r"PCR (1|3|5|6|8|10|1[2-9]|2\d)"
 MUST_BE_KNOWN = r"(manifest\.members|set\.events|set\.pcrs) of PCR (0|2|4|7|9|11) added"
+EVENT_EFI_ACTION = 0x80000007
 HARMLESS = {
     rf"set\.(events|pcrs).* of {OTHER_PCRS} ": "No code is measured there, and a policy need not judge it at all.",
     r"set\.events\.(type|role) ": "Events are accepted by their digests; the rest only describes them.",
     r"set\.events\.digests of PCR 4 removed": "A step with fewer digests accepts fewer boots.",
     r"set\.events of PCR 4 removed": "Only a text or the separator can go, and what remains is still the image alone.",
+    r"set\.events\.optional of PCR 4 added to a text": "The firmware's notes differ between boots, and run no code.",
     r"set\.events of PCR 7 added": "The set's Secure Boot keys are judged too, so an event can only exclude a boot.",
     r"set\.firmware added": "A list of the TPM's firmware versions can only exclude hosts.",
     r"(approval|renewal)\.signed_(closed|strict) added": "A statement without its signed manifest is discarded.",
@@ -100,6 +102,8 @@ def changes(root: Message, kind: str, message: Message, path: str, chance: rando
             if verb == "removed" and original == [0]:
                 continue
             name = f"{path}.{field.name}{place} {verb}"
+            if field.name == "optional" and verb == "added" and number_of(message, "type") == EVENT_EFI_ACTION:
+                name += " to a text"
             if verb == "removed" and field.kind in ("EventStep", "PcrValues"):
                 gone = next(old for old in parts(message, field.name) if not any(old is kept for kept in values))
                 name = f"{path}.{field.name} of PCR {number_of(gone, 'pcr')} removed"
