@@ -2,8 +2,8 @@
  * addresses and labels. */
 #include "lib/appliance/ceph_names.h"
 #include "lib/disk/store_image.h"
-#include "nodeagent/disk/label_file.h"
 #include "nodeagent/pool/pool_message.h"
+#include "nodeagent/storage/label_file.h"
 
 #include <string.h>
 

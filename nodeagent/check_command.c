@@ -1,7 +1,7 @@
 #include "nodeagent/check_command.h"
 
 #include "nodeagent/check_launcher.h"
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/storage/storage_mark.h"
 
 #include "lib/checkup/machine.h"
 #include "lib/checkup/network.h"

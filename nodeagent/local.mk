@@ -223,7 +223,6 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/common/qemu_session.h \
 	%D%/common/uplink.c %D%/common/uplink.h \
 	%D%/common/vm_record.c %D%/common/vm_record.h \
-	%D%/disk/copy_files.c %D%/disk/copy_files.h \
 	%D%/disk/copy_service.c %D%/disk/copy_service.h \
 	%D%/disk/data_disks.c \
 	%D%/disk/disk_unplug.c \
@@ -236,10 +235,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/disk/disk_service.c %D%/disk/disk_service.h \
 	%D%/disk/disk_set.c %D%/disk/disk_set.h \
 	%D%/disk/disk_tasks.c %D%/disk/disk_tasks.h \
-	%D%/disk/kept_disks.c %D%/disk/kept_disks.h \
-	%D%/disk/label_file.c %D%/disk/label_file.h \
 	%D%/disk/live_snapshot.c \
-	%D%/disk/pool_copies.c %D%/disk/pool_copies.h \
 	%D%/disk/saved_memory.c %D%/disk/saved_memory.h \
 	%D%/disk/scratch_disk.c %D%/disk/scratch_disk.h \
 	%D%/health/health_checker.c %D%/health/health_checker.h \
@@ -253,18 +249,9 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/health/token_port.c %D%/health/token_port.h \
 	%D%/health/usage_meter.c %D%/health/usage_meter.h \
 	%D%/health/vm_probe.c %D%/health/vm_probe.h \
-	%D%/host/disk_disposal.c %D%/host/disk_disposal.h \
-	%D%/host/disk_folder.c %D%/host/disk_folder.h \
-	%D%/host/disk_storage.c %D%/host/disk_storage.h %D%/host/disk_survey.h \
-	%D%/host/pool_disks.c %D%/host/pool_disks.h \
-	%D%/host/pool_images.c %D%/host/pool_images.h \
-	%D%/host/pool_import.c %D%/host/pool_import.h \
 	%D%/host/drive_watch.c %D%/host/drive_watch.h \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
-	%D%/host/kept_directory.c %D%/host/kept_directory.h \
 	%D%/host/resources.c %D%/host/resources.h \
-	%D%/host/storage_mark.c %D%/host/storage_mark.h \
-	%D%/host/storage_watch.c %D%/host/storage_watch.h \
 	%D%/image/backup_upload.c %D%/image/backup_upload.h \
 	%D%/image/export_upload.c %D%/image/export_upload.h \
 	%D%/image/file_search.c %D%/image/file_search.h \
@@ -279,6 +266,19 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/migration/disk_stream.c %D%/migration/disk_stream.h \
 	%D%/migration/disk_transfers.c %D%/migration/disk_transfers.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
+	%D%/storage/copy_files.c %D%/storage/copy_files.h \
+	%D%/storage/disk_disposal.c %D%/storage/disk_disposal.h \
+	%D%/storage/disk_folder.c %D%/storage/disk_folder.h \
+	%D%/storage/disk_storage.c %D%/storage/disk_storage.h %D%/storage/disk_survey.h \
+	%D%/storage/kept_directory.c %D%/storage/kept_directory.h \
+	%D%/storage/kept_disks.c %D%/storage/kept_disks.h \
+	%D%/storage/label_file.c %D%/storage/label_file.h \
+	%D%/storage/pool_copies.c %D%/storage/pool_copies.h \
+	%D%/storage/pool_disks.c %D%/storage/pool_disks.h \
+	%D%/storage/pool_images.c %D%/storage/pool_images.h \
+	%D%/storage/pool_import.c %D%/storage/pool_import.h \
+	%D%/storage/storage_mark.c %D%/storage/storage_mark.h \
+	%D%/storage/storage_watch.c %D%/storage/storage_watch.h \
 	%D%/vm/vm_guest.c \
 	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \
 	%D%/vm/vm_launch.c \

@@ -2,7 +2,7 @@
 #ifndef TCCP_NODEAGENT_MARK_COMMAND_H
 #define TCCP_NODEAGENT_MARK_COMMAND_H
 
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/storage/storage_mark.h"
 
 /* Marks `path` for every role that it has among `directories`, and prints the outcome or the error.
  * False: it has no role, or cannot be marked. */

@@ -3,10 +3,10 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/message.h"
 #include "lib/protocol/wire/node_message.h"
-#include "nodeagent/disk/copy_files.h"
 #include "nodeagent/disk/disk_internal.h"
-#include "nodeagent/disk/pool_copies.h"
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/storage/copy_files.h"
+#include "nodeagent/storage/pool_copies.h"
+#include "nodeagent/storage/storage_mark.h"
 
 #include <stdlib.h>
 

@@ -5,8 +5,8 @@
 #include "lib/base/table.h"
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/host/disk_storage.h"
 #include "nodeagent/image/export_upload.h"
+#include "nodeagent/storage/disk_storage.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

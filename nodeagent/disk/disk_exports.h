@@ -16,8 +16,8 @@
 
 #include "lib/protocol/image/image_store.h"
 #include "nodeagent/disk/disk_tasks.h"
-#include "nodeagent/host/storage_watch.h"
 #include "nodeagent/image/image_source.h"
+#include "nodeagent/storage/storage_watch.h"
 
 struct disk_exports;
 

@@ -5,7 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/disk/pool_copies.h"
+#include "nodeagent/storage/pool_copies.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "nodeagent/disk/backup_service.h"
 #include "nodeagent/disk/copy_service.h"
 #include "nodeagent/disk/disk_internal.h"
-#include "nodeagent/disk/kept_disks.h"
+#include "nodeagent/storage/kept_disks.h"
 
 #include <stdlib.h>
 

@@ -5,9 +5,9 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/table.h"
 #include "lib/base/text.h"
-#include "nodeagent/disk/label_file.h"
-#include "nodeagent/host/disk_storage.h"
-#include "nodeagent/host/pool_import.h"
+#include "nodeagent/storage/disk_storage.h"
+#include "nodeagent/storage/label_file.h"
+#include "nodeagent/storage/pool_import.h"
 
 #include <stdio.h>
 #include <stdlib.h>

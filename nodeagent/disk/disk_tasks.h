@@ -12,7 +12,7 @@
 
 #include "lib/daemon/worker.h"
 #include "nodeagent/common/uplink.h"
-#include "nodeagent/host/disk_disposal.h"
+#include "nodeagent/storage/disk_disposal.h"
 
 /* One command of the coordinator about a disk's files. */
 struct disk_task {

@@ -3,7 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/message.h"
 #include "lib/image/image_copy.h"
-#include "nodeagent/host/disk_storage.h"
+#include "nodeagent/storage/disk_storage.h"
 
 #include <inttypes.h>
 

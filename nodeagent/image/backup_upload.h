@@ -12,9 +12,9 @@
 #define TCCP_NODEAGENT_BACKUP_UPLOAD_H
 
 #include "lib/protocol/disk/backup_layout.h"
-#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/image/image_source.h"
+#include "nodeagent/storage/disk_folder.h"
 
 struct backup_upload {
     const struct download_settings *settings;

@@ -1,8 +1,8 @@
 #include "nodeagent/image/export_upload.h"
 
 #include "lib/base/descriptor.h"
-#include "nodeagent/host/disk_storage.h"
 #include "nodeagent/image/fetch_call.h"
+#include "nodeagent/storage/disk_storage.h"
 
 #include <fcntl.h>
 #include <stdio.h>

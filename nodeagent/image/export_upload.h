@@ -5,8 +5,8 @@
 #define TCCP_NODEAGENT_EXPORT_UPLOAD_H
 
 #include "lib/protocol/image/image_store.h"
-#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/image/image_source.h"
+#include "nodeagent/storage/disk_folder.h"
 
 struct export_target {
     const struct download_settings *settings;

@@ -4,8 +4,8 @@
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
-#include "nodeagent/host/disk_disposal.h"
-#include "nodeagent/host/disk_storage.h"
+#include "nodeagent/storage/disk_disposal.h"
+#include "nodeagent/storage/disk_storage.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,9 +6,9 @@
 #ifndef TCCP_NODEAGENT_IMAGE_FETCH_H
 #define TCCP_NODEAGENT_IMAGE_FETCH_H
 
-#include "nodeagent/host/disk_folder.h"
 #include "nodeagent/image/image_cache.h"
 #include "nodeagent/image/image_overlay.h"
+#include "nodeagent/storage/disk_folder.h"
 
 /* Descriptors; -1: none. */
 struct image_set {

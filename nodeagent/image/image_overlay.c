@@ -1,7 +1,7 @@
 #include "nodeagent/image/image_overlay.h"
 
-#include "nodeagent/host/storage_mark.h"
 #include "nodeagent/qemu/vm.h"
+#include "nodeagent/storage/storage_mark.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"

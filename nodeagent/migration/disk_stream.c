@@ -10,8 +10,8 @@
 #include "lib/protocol/disk/disk_keys.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/address.h"
-#include "nodeagent/host/disk_disposal.h"
-#include "nodeagent/host/kept_directory.h"
+#include "nodeagent/storage/disk_disposal.h"
+#include "nodeagent/storage/kept_directory.h"
 
 #include <endian.h>
 #include <netdb.h>

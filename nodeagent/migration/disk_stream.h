@@ -17,7 +17,7 @@
 #define TCCP_NODEAGENT_DISK_STREAM_H
 
 #include "lib/base/secret.h"
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 enum { DISK_STREAM_SECRET_SIZE = 32 };
 

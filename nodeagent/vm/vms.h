@@ -12,9 +12,9 @@
 #define TCCP_NODEAGENT_VMS_H
 
 #include "nodeagent/host/drive_watch.h"
-#include "nodeagent/host/storage_watch.h"
 #include "nodeagent/image/image_cache.h"
 #include "nodeagent/registration/registrant.h"
+#include "nodeagent/storage/storage_watch.h"
 
 /* VMs that ended, the last ones, whose end is told again on every new connection. */
 enum { VMS_ENDED_MAX = 1024 };

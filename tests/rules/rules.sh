@@ -10,7 +10,8 @@
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
 nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/pool
-nodeagent/host nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console nodeagent/migration nodeagent/vm
+nodeagent/host nodeagent/storage nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console
+nodeagent/migration nodeagent/vm
 lib/client/base lib/client/session lib/client/image lib/client/vm lib/client/disk lib/client/store lib/client/launch
 lib/client/backup
 cli/common cli/policy cli/inventory cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm

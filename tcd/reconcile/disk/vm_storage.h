@@ -1,6 +1,6 @@
 /*
  * A node whose directory has no mark is sent the names of some files that the coordinator knows to
- * be there. It marks the directory if it finds one of them (nodeagent/host/storage_mark.h).
+ * be there. It marks the directory if it finds one of them (nodeagent/storage/storage_mark.h).
  */
 #ifndef TCCP_TCD_VM_STORAGE_H
 #define TCCP_TCD_VM_STORAGE_H

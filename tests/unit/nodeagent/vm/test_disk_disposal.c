@@ -5,12 +5,12 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/protocol/disk/disk_keys.h"
-#include "nodeagent/disk/copy_files.h"
-#include "nodeagent/disk/kept_disks.h"
-#include "nodeagent/disk/label_file.h"
-#include "nodeagent/host/disk_disposal.h"
-#include "nodeagent/host/kept_directory.h"
 #include "nodeagent/image/image_fetch.h"
+#include "nodeagent/storage/copy_files.h"
+#include "nodeagent/storage/disk_disposal.h"
+#include "nodeagent/storage/kept_directory.h"
+#include "nodeagent/storage/kept_disks.h"
+#include "nodeagent/storage/label_file.h"
 
 #include <stdlib.h>
 #include <sys/fsuid.h>

@@ -4,9 +4,9 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
-#include "nodeagent/disk/kept_disks.h"
-#include "nodeagent/host/kept_directory.h"
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/storage/kept_directory.h"
+#include "nodeagent/storage/kept_disks.h"
+#include "nodeagent/storage/storage_mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
-#include "nodeagent/disk/label_file.h"
+#include "nodeagent/storage/label_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

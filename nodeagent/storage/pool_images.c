@@ -1,6 +1,6 @@
-#include "nodeagent/host/pool_images.h"
+#include "nodeagent/storage/pool_images.h"
 
-#include "nodeagent/host/pool_disks.h"
+#include "nodeagent/storage/pool_disks.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -12,7 +12,7 @@
 #ifndef TCCP_NODEAGENT_KEPT_DISKS_H
 #define TCCP_NODEAGENT_KEPT_DISKS_H
 
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 struct uv_loop_s;
 

@@ -10,7 +10,7 @@
 #ifndef TCCP_NODEAGENT_DISK_DISPOSAL_H
 #define TCCP_NODEAGENT_DISK_DISPOSAL_H
 
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 /* Why the coordinator wants files to be removed. */
 struct disposal_grounds {

@@ -12,9 +12,9 @@
 #ifndef TCCP_NODEAGENT_POOL_DISKS_H
 #define TCCP_NODEAGENT_POOL_DISKS_H
 
-#include "nodeagent/host/disk_survey.h"
-#include "nodeagent/host/kept_directory.h"
 #include "nodeagent/pool/ceph_pool.h"
+#include "nodeagent/storage/disk_survey.h"
+#include "nodeagent/storage/kept_directory.h"
 
 #define POOL_LABEL_SUFFIX ".label"
 #define POOL_KEYS_SUFFIX ".keys"

@@ -1,10 +1,10 @@
-#include "nodeagent/disk/pool_copies.h"
+#include "nodeagent/storage/pool_copies.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/protocol/disk/disk_retention.h"
-#include "nodeagent/host/pool_disks.h"
-#include "nodeagent/host/pool_images.h"
 #include "nodeagent/pool/disk_reader.h"
+#include "nodeagent/storage/pool_disks.h"
+#include "nodeagent/storage/pool_images.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,10 +1,10 @@
-#include "nodeagent/host/disk_disposal.h"
+#include "nodeagent/storage/disk_disposal.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
-#include "nodeagent/host/disk_storage.h"
+#include "nodeagent/storage/disk_storage.h"
 
 static bool is_obsolete(const struct stored_survey *files, const struct disk_state *recorded,
                         const struct disposal_grounds *grounds)

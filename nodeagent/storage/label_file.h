@@ -7,7 +7,7 @@
 #ifndef TCCP_NODEAGENT_LABEL_FILE_H
 #define TCCP_NODEAGENT_LABEL_FILE_H
 
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 enum { LABEL_SIZE_MAX = 28 * 1024, LABEL_FILE_SIZE_MAX = 8 + LABEL_SIZE_MAX }; /* bytes */
 

@@ -11,7 +11,7 @@
 #ifndef TCCP_NODEAGENT_KEPT_DIRECTORY_H
 #define TCCP_NODEAGENT_KEPT_DIRECTORY_H
 
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 enum kept_reason {
     KEPT_DELETED,   /* It is erased after DISK_KEPT_DAYS, or when space is short. */

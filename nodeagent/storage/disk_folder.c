@@ -1,12 +1,12 @@
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_export.h"
-#include "nodeagent/host/storage_mark.h"
 #include "nodeagent/pool/disk_reader.h"
 #include "nodeagent/pool/pool_link.h"
+#include "nodeagent/storage/storage_mark.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,10 +1,10 @@
-#include "nodeagent/host/pool_import.h"
+#include "nodeagent/storage/pool_import.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
-#include "nodeagent/host/pool_disks.h"
-#include "nodeagent/host/pool_images.h"
 #include "nodeagent/pool/disk_reader.h"
+#include "nodeagent/storage/pool_disks.h"
+#include "nodeagent/storage/pool_images.h"
 
 #include <string.h>
 

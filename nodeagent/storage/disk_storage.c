@@ -1,8 +1,8 @@
-#include "nodeagent/host/disk_storage.h"
+#include "nodeagent/storage/disk_storage.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/perimeter/era.h"
-#include "nodeagent/host/pool_disks.h"
+#include "nodeagent/storage/pool_disks.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,8 +8,8 @@
 #ifndef TCCP_NODEAGENT_DISK_STORAGE_H
 #define TCCP_NODEAGENT_DISK_STORAGE_H
 
-#include "nodeagent/host/disk_survey.h"
-#include "nodeagent/host/kept_directory.h"
+#include "nodeagent/storage/disk_survey.h"
+#include "nodeagent/storage/kept_directory.h"
 
 /* The disk's own files, for the disk engine. */
 WARN_UNUSED enum status disk_storage_open(const struct disk_place *place, enum disk_opening opening,

@@ -1,12 +1,12 @@
-#include "nodeagent/disk/kept_disks.h"
+#include "nodeagent/storage/kept_disks.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/daemon/worker.h"
 #include "lib/protocol/disk/disk_retention.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/disk/pool_copies.h"
-#include "nodeagent/host/kept_directory.h"
+#include "nodeagent/storage/kept_directory.h"
+#include "nodeagent/storage/pool_copies.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>

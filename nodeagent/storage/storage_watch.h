@@ -11,7 +11,7 @@
 #define TCCP_NODEAGENT_STORAGE_WATCH_H
 
 #include "lib/protocol/disk/storage_space.h"
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/storage/storage_mark.h"
 
 struct uv_loop_s;
 struct ceph_pool;

@@ -3,9 +3,9 @@
 #ifndef TCCP_NODEAGENT_POOL_COPIES_H
 #define TCCP_NODEAGENT_POOL_COPIES_H
 
-#include "nodeagent/disk/copy_files.h"
-#include "nodeagent/disk/kept_disks.h"
-#include "nodeagent/disk/label_file.h"
+#include "nodeagent/storage/copy_files.h"
+#include "nodeagent/storage/kept_disks.h"
+#include "nodeagent/storage/label_file.h"
 
 WARN_UNUSED enum status pool_copies_list(struct ceph_pool *pool, const struct digest *after,
                                          struct copy_page *ret_page, struct refusal *ret_refusal);

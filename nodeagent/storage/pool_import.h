@@ -12,7 +12,7 @@
 #ifndef TCCP_NODEAGENT_POOL_IMPORT_H
 #define TCCP_NODEAGENT_POOL_IMPORT_H
 
-#include "nodeagent/host/disk_folder.h"
+#include "nodeagent/storage/disk_folder.h"
 
 /* Does nothing if this move's copy is complete. STATUS_CLOSED: cancelled. STATUS_BUSY: try again.
  * STATUS_FULL, STATUS_IO.

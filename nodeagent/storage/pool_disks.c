@@ -1,7 +1,7 @@
-#include "nodeagent/host/pool_disks.h"
+#include "nodeagent/storage/pool_disks.h"
 
 #include "lib/protocol/disk/disk_keys.h"
-#include "nodeagent/host/pool_images.h"
+#include "nodeagent/storage/pool_images.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-#include "nodeagent/host/kept_directory.h"
+#include "nodeagent/storage/kept_directory.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"

@@ -1,10 +1,10 @@
-#include "nodeagent/disk/copy_files.h"
+#include "nodeagent/storage/copy_files.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_keys.h"
-#include "nodeagent/host/kept_directory.h"
+#include "nodeagent/storage/kept_directory.h"
 
 #include <stdlib.h>
 #include <string.h>

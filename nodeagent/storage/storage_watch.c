@@ -1,4 +1,4 @@
-#include "nodeagent/host/storage_watch.h"
+#include "nodeagent/storage/storage_watch.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"

@@ -1,9 +1,9 @@
-#include "nodeagent/disk/label_file.h"
+#include "nodeagent/storage/label_file.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_keys.h"
-#include "nodeagent/host/pool_disks.h"
+#include "nodeagent/storage/pool_disks.h"
 
 #include <dirent.h>
 #include <endian.h>

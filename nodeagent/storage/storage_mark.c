@@ -1,4 +1,4 @@
-#include "nodeagent/host/storage_mark.h"
+#include "nodeagent/storage/storage_mark.h"
 
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
