@@ -61,14 +61,15 @@ nodeagent_port_tccp_port_SOURCES = %D%/helpers/port/main.c
 nodeagent_port_tccp_port_LDADD = $(VERSION_STAMP) $(LINK_PORT) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-port.8
 
-# Ceph: the link to tccp-rbd, which the agent, tccp-disk and tccp-fetch use, and that program. The agent looks for it
-# beside its own.
+# Ceph: the link to tccp-rbd and the open disks that may be one, which the agent, tccp-disk and tccp-fetch use, and that
+# program. The agent looks for it beside its own.
 noinst_LIBRARIES += nodeagent/pool/libpool.a
 nodeagent_pool_libpool_a_SOURCES = \
 	%D%/pool/ceph_pool.c %D%/pool/ceph_pool.h \
-	%D%/pool/disk_reader.c %D%/pool/disk_reader.h \
 	%D%/pool/pool_link.c %D%/pool/pool_link.h \
-	%D%/pool/pool_message.c %D%/pool/pool_message.h
+	%D%/pool/pool_message.c %D%/pool/pool_message.h \
+	%D%/storage/disk_handle.c %D%/storage/disk_handle.h \
+	%D%/storage/disk_reader.c %D%/storage/disk_reader.h
 if HAVE_RBD
 sbin_PROGRAMS += nodeagent/tccp-rbd
 endif
@@ -266,10 +267,13 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/migration/disk_stream.c %D%/migration/disk_stream.h \
 	%D%/migration/disk_transfers.c %D%/migration/disk_transfers.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
-	%D%/storage/copy_files.c %D%/storage/copy_files.h \
+	%D%/storage/copy_loop.c %D%/storage/copy_loop.h \
+	%D%/storage/directory_copies.c %D%/storage/directory_copies.h \
+	%D%/storage/directory_driver.c %D%/storage/directory_driver.h \
+	%D%/storage/disk_directory.c %D%/storage/disk_directory.h \
 	%D%/storage/disk_disposal.c %D%/storage/disk_disposal.h \
-	%D%/storage/disk_folder.c %D%/storage/disk_folder.h \
-	%D%/storage/disk_storage.c %D%/storage/disk_storage.h %D%/storage/disk_survey.h \
+	%D%/storage/export_directory.c %D%/storage/export_directory.h \
+	%D%/storage/disk_survey.h %D%/storage/storage.h \
 	%D%/storage/kept_directory.c %D%/storage/kept_directory.h \
 	%D%/storage/kept_disks.c %D%/storage/kept_disks.h \
 	%D%/storage/label_file.c %D%/storage/label_file.h \

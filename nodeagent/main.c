@@ -20,7 +20,8 @@
 #include "lib/transport/connection.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/helper_path.h"
-#include "nodeagent/pool/ceph_pool.h"
+#include "nodeagent/storage/directory_driver.h"
+#include "nodeagent/storage/pool_disks.h"
 
 #include <config.h>
 
@@ -220,6 +221,7 @@ struct program {
     struct ceph_pool *pool; /* NULL: it has none */
     char fetch_program[PATH_MAX], pool_program[PATH_MAX], disks[PATH_MAX];
     struct storage_directory directories[STORAGE_ROLE_COUNT];
+    struct storage storages[STORAGE_ROLE_COUNT], default_storage;
     struct storage_watch *storage;
     struct drive_watch *drives;
     struct signals *signals;
@@ -470,8 +472,16 @@ static enum status storage_begin(struct program *program)
     const struct nodeagent_config *config = program->config;
 
     directories_init(config, program->directories);
+    for (unsigned role = 0; role < STORAGE_ROLE_COUNT; role++) {
+        const struct storage_directory *directory = &program->directories[role];
+
+        if (directory->path) {
+            program->storages[role] = storage_of_directory(directory->path, directory->marked_path);
+        }
+    }
     (void)snprintf(program->disks, sizeof program->disks, "%s/" DISKS_NAME,
                    config->state_directory);
+    program->default_storage = storage_of_directory(program->disks, NULL);
     /* VMs that run here go on without it, and a launch that needs it says so. */
     if (!config->disk_directory && program->launcher_fd >= 0 &&
         file_make_folder(program->disks) != STATUS_OK) {
@@ -480,6 +490,7 @@ static enum status storage_begin(struct program *program)
     if (config->ceph.pool) {
         helper_path_find(POOL_PROGRAM, program->pool_program);
         program->pool = ceph_pool_new(&config->ceph, config->storage_name, program->pool_program);
+        program->storages[STORAGE_SHARED] = storage_of_pool(program->pool);
     }
     TRY(drive_watch_open(
         &(struct drive_watch_config){
@@ -489,15 +500,16 @@ static enum status storage_begin(struct program *program)
             on_storage_change,
             program},
         &program->drives));
-    return storage_watch_open(
-        &(struct storage_watch_config){program->loop, program->directories, config->state_directory,
-                                       on_storage_change, program, program->pool},
-        &program->storage);
+    return storage_watch_open(&(struct storage_watch_config){program->loop, program->storages,
+                                                             config->state_directory,
+                                                             on_storage_change, program},
+                              &program->storage);
 }
 
 static enum status vms_begin(struct program *program, char *ret_error)
 {
     const struct nodeagent_config *config = program->config;
+    const struct storage *shared = &program->storages[STORAGE_SHARED];
     char folder[PATH_MAX], images[PATH_MAX];
 
     ret_error[0] = '\0';
@@ -522,11 +534,11 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .shared_folder =
                 config->shared_directory ? program->directories[STORAGE_SHARED].marked_path : NULL,
             .migration_address = config->migration_address,
-            .disk_folder = config->disk_directory ? program->directories[STORAGE_LOCAL].marked_path
-                                                  : program->disks,
+            .local_storage = config->disk_directory ? &program->storages[STORAGE_LOCAL]
+                                                    : &program->default_storage,
+            .shared_storage = shared->driver ? shared : NULL,
             .disk_space = config->disk_space,
             .storage_name = config->storage_name,
-            .pool = program->pool,
             .export_folder = config->export_directory,
             .storage = program->storage,
             .drives = program->drives,

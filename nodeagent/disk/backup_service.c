@@ -138,18 +138,18 @@ static void job_start(struct backup_service *service, const struct digest *vm,
     struct backup_job *job = malloc(sizeof *job);
 
     ASSERT(job);
-    *job =
-        (struct backup_job){.vm = *vm,
-                            .service = service,
-                            .order = order,
-                            .ordered_ms = time_boot_ms(),
-                            .upload = {.settings = service->disks->config.download,
-                                       .order = order,
-                                       .storage = disk_place_in(service->disks, order->storage, vm),
-                                       .lasts = job_lasts,
-                                       .argument = job,
-                                       .watch = TRANSFER_WATCH_INIT},
-                            .status = STATUS_CLOSED};
+    *job = (struct backup_job){
+        .vm = *vm,
+        .service = service,
+        .order = order,
+        .ordered_ms = time_boot_ms(),
+        .upload = {.settings = service->disks->config.download,
+                   .order = order,
+                   .storage = disk_service_storage(service->disks, order->storage),
+                   .lasts = job_lasts,
+                   .argument = job,
+                   .watch = TRANSFER_WATCH_INIT},
+        .status = STATUS_CLOSED};
     if ((service->worker || worker_open(service->disks->config.loop, THREAD_COUNT, QUEUE_MAX,
                                         &service->worker) == STATUS_OK) &&
         (is_long ? worker_submit_long : worker_submit)(service->worker, job_work, job_done, job) ==

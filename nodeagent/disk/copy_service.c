@@ -1,12 +1,8 @@
 #include "nodeagent/disk/copy_service.h"
 
-#include "lib/base/descriptor.h"
 #include "lib/base/message.h"
 #include "lib/protocol/wire/node_message.h"
 #include "nodeagent/disk/disk_internal.h"
-#include "nodeagent/storage/copy_files.h"
-#include "nodeagent/storage/pool_copies.h"
-#include "nodeagent/storage/storage_mark.h"
 
 #include <stdlib.h>
 
@@ -20,7 +16,7 @@ struct copy_service {
 struct copy_job {
     const struct uplink *uplink;
     Tccp__CopyRequest *request;
-    struct disk_place storage;
+    const struct storage *storage;
     struct digest after;
     struct stored_copy copy;
     /* The thread owns these until the job is done. */
@@ -31,39 +27,31 @@ struct copy_job {
     Tccp__StoredCopy messages[STORED_COPY_PAGE_COUNT], *list[STORED_COPY_PAGE_COUNT];
 };
 
-static enum status pool_job_run(struct copy_job *job)
-{
-    const Tccp__CopyRequest *request = job->request;
-    struct ceph_pool *pool = job->storage.pool;
-
-    if (!request->copy) {
-        return pool_copies_list(pool, &job->after, &job->page, &job->refusal);
-    }
-    return request->discard ? pool_copies_discard(pool, &job->copy, &job->refusal)
-                            : pool_copies_read(pool, &job->copy, request->file, request->offset,
-                                               &job->piece, &job->refusal);
-}
-
 static enum status job_run(struct copy_job *job)
 {
     const Tccp__CopyRequest *request = job->request;
-    OWN(fd) int all = -1;
+    const struct storage_driver *driver = job->storage->driver;
+    const unsigned rank = request->file / STORED_COPY_FILE_COUNT;
 
-    TRY(storage_open(job->storage.folder, "the node's directory for disks", NULL, &all,
-                     &job->refusal));
     if (!request->copy) {
-        return copy_files_list(all, &job->after, &job->page);
+        return driver->list(job->storage, &job->after, &job->page, &job->refusal);
     }
-    return request->discard ? copy_files_discard(all, &job->copy, &job->refusal)
-                            : copy_files_read(all, &job->copy, request->file, request->offset,
-                                              &job->piece, &job->refusal);
+    if (request->discard) {
+        return driver->discard_copy(job->storage, &job->copy, &job->refusal);
+    }
+    if (rank > STORED_COPY_SNAPSHOT_MAX || request->offset > INT64_MAX) {
+        return STATUS_MALFORMED;
+    }
+    job->piece.offset = request->offset;
+    return driver->read_copy(job->storage, &job->copy, rank, request->file % STORED_COPY_FILE_COUNT,
+                             &job->piece, &job->refusal);
 }
 
 static void job_work(void *argument)
 {
     struct copy_job *job = argument;
 
-    job->status = job->storage.pool ? pool_job_run(job) : job_run(job);
+    job->status = job_run(job);
 }
 
 static void job_done(void *argument)
@@ -99,8 +87,8 @@ static enum status job_submit(struct copy_service *service, struct copy_job *job
         (request->copy && !stored_copy_decode(request->copy, &job->copy))) {
         return STATUS_MALFORMED;
     }
-    job->storage = disk_place_in(service->disks, request->storage, &job->copy.disk);
-    if (!disk_place_is_reached(&job->storage)) {
+    job->storage = disk_service_storage(service->disks, request->storage);
+    if (!job->storage) {
         return refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE, "the node lacks that storage");
     }
     if (request->discard && job->copy.area == COPY_AREA_LIVE &&

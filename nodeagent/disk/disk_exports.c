@@ -6,7 +6,7 @@
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/image/export_upload.h"
-#include "nodeagent/storage/disk_storage.h"
+#include "nodeagent/storage/export_directory.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -59,8 +59,7 @@ static const char unreachable[] = "it does not reach that snapshot";
 
 static bool reaches_snapshot(const struct disk_task *task)
 {
-    return disk_place_is_reached(&task->place) &&
-           disk_order_has_snapshot(&task->order, task->number);
+    return task->place.storage && disk_order_has_snapshot(&task->order, task->number);
 }
 
 static void report_failure(const struct disk_exports *exports, const struct disk_task *task,
@@ -133,12 +132,11 @@ static void work_job(void *argument)
         job->status = (job->is_removal ? export_upload_remove
                                        : export_upload)(&target, &job->copying, &job->refusal);
     } else if (job->is_removal) {
-        job->status =
-            disk_folder_unexport(&(struct disk_place){job->directory, task->place.disk, NULL},
-                                 removal->first, removal->last, &removal->kept, &job->refusal);
+        job->status = export_directory_remove(job->directory, &task->place.disk, removal->first,
+                                              removal->last, &removal->kept, &job->refusal);
     } else {
-        job->status = disk_storage_export(&task->place, task->number, job->directory, &job->copying,
-                                          &job->refusal);
+        job->status = export_directory_add(job->directory, &task->place, task->number,
+                                           &job->copying, &job->refusal);
     }
 }
 
@@ -244,7 +242,7 @@ static void work_sweep(void *argument)
 {
     const struct disk_exports *exports = argument;
 
-    disk_folder_sweep_exports(exports->config.directory, time(NULL) - AGE_MAX_S);
+    export_directory_sweep(exports->config.directory, time(NULL) - AGE_MAX_S);
 }
 
 static void done_sweep(void *argument)

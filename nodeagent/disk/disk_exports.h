@@ -37,7 +37,7 @@ void disk_exports_close(struct disk_exports *exports);
 
 /* Copies the task's snapshot to the export directory, or reports how far the copy has come. */
 void disk_exports_copy(struct disk_exports *exports, const struct disk_task *task);
-/* As disk_folder_unexport(). A copy under way whose export is to be removed is cancelled. */
+/* As export_directory_remove(). A copy under way whose export is to be removed is cancelled. */
 void disk_exports_remove(struct disk_exports *exports, const struct digest *disk, uint64_t first,
                          uint64_t last, const struct disk_order *kept);
 /* Uploads the task's snapshot to the image store, or with is_removal removes it from there. */

@@ -92,10 +92,9 @@ struct disk_set {
     unsigned job_count;             /* callbacks that will still come: the set must outlive them */
 
     /* From the VM's order. */
-    /* Of the boot disk. Not reached: no order has come, or this node does not have its storage. */
-    struct disk_place place;
+    const struct storage *storage; /* NULL: no order has come, or this node lacks that storage. */
     bool is_shared;
-    bool is_ephemeral;       /* It has no `place` either. */
+    bool is_ephemeral;       /* It has no `storage` either. */
     bool must_stay;          /* Other nodes would expect an overlay, because of the VM's format. */
     struct secret box_key;   /* opens the keys of data disks */
     struct bytes request;    /* the signed launch request, for the file `keys` */
@@ -126,7 +125,7 @@ static inline bool disk_is_data(const struct attached_disk *disk)
 
 static inline struct disk_place disk_place_of(const struct attached_disk *disk)
 {
-    return (struct disk_place){disk->set->place.folder, disk->id, disk->set->place.pool};
+    return (struct disk_place){.storage = disk->set->storage, .disk = disk->id};
 }
 
 static inline const struct uplink *disk_uplink(const struct attached_disk *disk)
@@ -141,10 +140,8 @@ static inline void disk_set_emit(const struct disk_set *set, enum disk_event eve
 
 /* --- disk_set.c --- */
 
-/* Where a disk in a disk_order's storage lies. It is not reached if this node lacks that storage.
- */
-struct disk_place disk_place_in(const struct disk_service *service, const char *storage,
-                                const struct digest *id);
+/* Returns the storage that a disk_order names, or NULL if this node lacks it. */
+const struct storage *disk_service_storage(const struct disk_service *service, const char *name);
 /* Whether a VM that is not over has this disk. */
 bool disk_is_held(const struct disk_service *service, const struct digest *id);
 /* Returns true if no VM has this data disk and no task works on it. Cancels such a task. */
@@ -213,9 +210,10 @@ void disk_unplug_on_deleted(struct disk_set *set, const struct qmp_value *data);
 void disk_restore_follow(struct attached_disk *disk);
 /* VM_ACTION_SNAPSHOT. */
 void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task);
-/* DISK_TASK_MAKE_FILES is done. The files are there with STATUS_OK, and stay the caller's. */
+/* DISK_TASK_MAKE_FILES is done. The files are there with STATUS_OK, and stay the caller's. They are
+ * NULL if the storage cuts snapshots itself. */
 void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
-                         const struct refusal *refusal, const int files[STORE_FILE_COUNT]);
+                         const struct refusal *refusal, const struct disk_handle *files);
 /* Gives up a snapshot that is being taken, if its number is below `bound`. */
 void disk_snapshot_drop(struct attached_disk *disk, uint64_t bound);
 void disk_snapshot_free(struct attached_disk *disk);

@@ -5,7 +5,7 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/storage/pool_copies.h"
+#include "nodeagent/storage/label_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -58,7 +58,7 @@ void disk_labels_store(struct disk_labels *labels, const struct disk_task *task,
 {
     struct label_write *job;
 
-    if (!disk_place_is_reached(&task->place) || label.size == 0 || label.size > LABEL_SIZE_MAX) {
+    if (!task->place.storage || label.size == 0 || label.size > LABEL_SIZE_MAX) {
         return;
     }
     job = malloc(sizeof *job);
@@ -74,7 +74,8 @@ static void keys_work(void *argument)
 {
     struct label_write *job = argument;
 
-    job->status = label_file_write_keys(&job->place, bytes_view(&job->label));
+    job->status = disk_driver(&job->place)
+                      ->write_record(&job->place, DISK_RECORD_KEYS, bytes_view(&job->label));
 }
 
 void disk_labels_store_keys(struct disk_labels *labels, const struct disk_place *place,
@@ -139,20 +140,23 @@ static void search_trim(struct label_search *search)
     }
 }
 
-static void on_found(void *argument, struct stored_label *stored)
+static void on_found(void *argument, const struct digest *disk, time_t written_s,
+                     struct view record)
 {
     struct label_search *search = argument;
+    struct stored_label stored = {.disk = *disk, .written_s = written_s};
 
-    if (era_of(stored->generation) >= search->era) {
+    if (label_file_parse(record, &stored) != STATUS_OK ||
+        era_of(stored.generation) >= search->era) {
+        bytes_free(&stored.label);
         return;
     }
     if (search->count == ARRAY_SIZE(search->found)) {
         search_trim(search);
     }
-    search->found[search->count].is_in_use =
-        bsearch(&stored->disk, search->in_use, search->in_use_count, sizeof *search->in_use,
-                compare_ids) != NULL;
-    search->found[search->count++].stored = TAKE(*stored);
+    search->found[search->count].is_in_use = bsearch(disk, search->in_use, search->in_use_count,
+                                                     sizeof *search->in_use, compare_ids) != NULL;
+    search->found[search->count++].stored = stored;
 }
 
 static void search_work(void *argument)
@@ -160,13 +164,10 @@ static void search_work(void *argument)
     struct label_search *search = argument;
     const struct disk_labels_config *config = &search->labels->config;
 
-    for (size_t i = 0; i < ARRAY_SIZE(config->directories); i++) {
-        if (config->directories[i]) {
-            label_files_read(config->directories[i], on_found, search);
+    for (size_t i = 0; i < ARRAY_SIZE(config->storages); i++) {
+        if (config->storages[i]) {
+            config->storages[i]->driver->find_labels(config->storages[i], on_found, search);
         }
-    }
-    if (config->pool) {
-        pool_labels_read(config->pool, on_found, search);
     }
     search_trim(search);
 }

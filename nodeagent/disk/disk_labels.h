@@ -18,8 +18,7 @@ typedef void (*disk_on_labels)(void *argument, ProtobufCBinaryData *labels, size
 struct disk_labels_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
-    const char *directories[2]; /* of disks; either may be NULL */
-    struct ceph_pool *pool;     /* may be NULL */
+    const struct storage *storages[2]; /* Either may be NULL. */
     /* Runs when a search ends. If a search takes too long, it also runs before that, without
      * labels. */
     disk_on_labels on_labels;

@@ -22,7 +22,7 @@ struct opening {
     /* The thread's, until it is done. */
     enum status status;
     struct refusal refusal;
-    int files[DISK_SNAPSHOT_COUNT_MAX][STORE_FILE_COUNT];
+    struct disk_handle files[DISK_SNAPSHOT_COUNT_MAX];
     unsigned count; /* of sets that are open */
 };
 
@@ -136,7 +136,7 @@ static void store_begin_copy(struct part *part, const struct opening *opening)
     /* A snapshot that was being taken is not wanted any more. */
     disk_client_ask(store, DISK_REQUEST_CANCEL, NULL, NULL);
     for (unsigned i = 0; i < opening->count; i++) {
-        disk_client_add(store, opening->order.snapshots[i], opening->files[i], on_added, part);
+        disk_client_add(store, opening->order.snapshots[i], opening->files[i].fds, on_added, part);
     }
     if (part->move->config.side == SIDE_SOURCE) {
         disk_client_send(store, fd, secret_view(&part->key), on_looked, part);
@@ -157,8 +157,9 @@ static void work_open(void *argument)
     opening->status = STATUS_OK;
     while (opening->status == STATUS_OK && opening->count < opening->order.snapshot_count) {
         opening->status =
-            disk_folder_open(&opening->place, opening->order.snapshots[opening->count],
-                             opening->how, opening->files[opening->count], &opening->refusal);
+            disk_driver(&opening->place)
+                ->open(&opening->place, opening->order.snapshots[opening->count], opening->how,
+                       &opening->files[opening->count], &opening->refusal);
         opening->count += opening->status == STATUS_OK;
     }
 }
@@ -193,7 +194,7 @@ static void done_open(void *argument)
         opened(opening->part, opening);
     }
     for (unsigned i = 0; i < opening->count; i++) {
-        fd_close_all(opening->files[i], STORE_FILE_COUNT);
+        disk_handle_close(&opening->files[i]);
     }
     free(opening);
     if (!is_closing) {

@@ -186,7 +186,7 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
     if (record && record->generation > command->generation) {
         return false;
     }
-    task.place = disk_place_in(service, task.order.storage, id);
+    task.place.storage = disk_service_storage(service, task.order.storage);
     disk = disk_set_find(set, id);
     if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK) {
         if (set && record->state != RECORD_ENDING) {
@@ -227,7 +227,7 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
 }
 
 static void on_snapshot_files(void *argument, const struct disk_task *task, enum status status,
-                              const struct refusal *refusal, const int files[STORE_FILE_COUNT])
+                              const struct refusal *refusal, const struct disk_handle *files)
 {
     const struct disk_service *service = argument;
     struct attached_disk *disk =
@@ -303,14 +303,13 @@ static enum status parts_open(struct disk_service *service)
 {
     const struct disk_service_config *config = &service->config;
     const struct disk_tasks_config tasks = {config->worker, config->uplink, on_snapshot_files,
-                                            service, config->pool};
+                                            service, config->shared_storage};
     const struct disk_exports_config exports = {config->loop, config->uplink, config->export_folder,
                                                 config->storage, config->download};
     const struct disk_labels_config labels = {
         .loop = config->loop,
         .uplink = config->uplink,
-        .directories = {config->disk_folder, config->shared_folder},
-        .pool = config->pool,
+        .storages = {config->local_storage, config->shared_storage},
         .on_labels = config->on_labels,
         .argument = config->argument,
     };
@@ -320,8 +319,8 @@ static enum status parts_open(struct disk_service *service)
     service->backups = backup_service_new(service);
     TRY(timer_new(config->loop, on_notes_due, service, &service->notes_timer));
     TRY(disk_exports_open(&exports, &service->exports));
-    TRY(kept_disks_open(config->loop, config->disk_folder, NULL, &service->kept_local));
-    TRY(kept_disks_open(config->loop, config->shared_folder, config->pool, &service->kept_shared));
+    TRY(kept_disks_open(config->loop, config->local_storage, &service->kept_local));
+    TRY(kept_disks_open(config->loop, config->shared_storage, &service->kept_shared));
     return disk_labels_open(&labels, &service->labels);
 }
 

@@ -21,8 +21,8 @@ struct disk_service_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
     struct worker *worker; /* for work on files; see disk_service_stop() */
-    const char *disk_folder, *shared_folder, *storage_name, *export_folder;
-    struct ceph_pool *pool;
+    const struct storage *local_storage, *shared_storage;
+    const char *storage_name, *export_folder;
     const struct storage_watch *storage;
     const struct download_settings *download;
     disk_on_labels on_labels; /* follows disk_service_search_labels() */

@@ -20,17 +20,14 @@ enum { STORE_GONE_MS = 250 };
 
 /* --- all sets of the node --- */
 
-struct disk_place disk_place_in(const struct disk_service *service, const char *storage,
-                                const struct digest *id)
+const struct storage *disk_service_storage(const struct disk_service *service, const char *name)
 {
     const struct disk_service_config *config = &service->config;
 
-    if (!storage[0]) {
-        return (struct disk_place){config->disk_folder, *id, NULL};
+    if (!name[0]) {
+        return config->local_storage;
     }
-    return strcmp(storage, config->storage_name) == 0
-               ? (struct disk_place){config->shared_folder, *id, config->pool}
-               : (struct disk_place){NULL, *id, NULL};
+    return strcmp(name, config->storage_name) == 0 ? config->shared_storage : NULL;
 }
 
 bool disk_is_held(const struct disk_service *service, const struct digest *id)
@@ -167,8 +164,7 @@ void disk_store_keys(struct attached_disk *disk, const struct disk_state *state)
             keys.origin = second_disk_order_origin(order);
         }
     }
-    if (disk_place_is_reached(&place) && set->service->labels &&
-        (!disk_is_data(disk) || keys.name[0])) {
+    if (set->storage && set->service->labels && (!disk_is_data(disk) || keys.name[0])) {
         disk->keys_generation = set->order_generation;
         disk_labels_store_keys(set->service->labels, &place, &keys);
     }
@@ -211,12 +207,12 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     disk_set_keep_owner_list(set, bytes_view(&order->guest->owner_list));
     TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
     set->is_shared = ordered->storage[0] != '\0';
-    set->place = disk_place_in(set->service, ordered->storage, &set->boot.id);
+    set->storage = disk_service_storage(set->service, ordered->storage);
     if (set->record->is_whole) {
         disk_set_store_keys(set);
         return STATUS_OK; /* Its stores have keys and files from an earlier agent. */
     }
-    if (!disk_place_is_reached(&set->place)) {
+    if (!set->storage) {
         return refuse(refusal, REFUSAL_DISK_MISSING, "the node does not have the storage %s",
                       ordered->storage);
     }
@@ -256,8 +252,7 @@ void disk_order_files(const struct attached_disk *disk, struct image_order *orde
     const struct disk_set *set = disk->set;
 
     order->vm = disk->id;
-    order->disk_folder = set->place.folder;
-    order->disk_pool = set->place.pool;
+    order->disk_storage = set->storage;
     if (is_incoming(disk)) {
         order->disk_opening = set->is_shared ? DISK_FILES_EXISTING : DISK_FILES_NEW;
         order->move_generation = set->is_shared ? 0 : set->record->generation;
@@ -325,7 +320,7 @@ enum status disk_set_up(struct attached_disk *disk, struct image_set *files,
         .size = disk->order.size,
         .remembered = is_incoming(disk) ? NULL : &disk->order.state,
     };
-    memcpy(setup.files, files->store, sizeof setup.files);
+    memcpy(setup.files, files->store.fds, sizeof setup.files);
     disk_client_setup(disk->store, &setup, on_answer, disk);
     if (disk->order.memory_size > 0) {
         const struct disk_request reserve = {.kind = DISK_REQUEST_MEMORY_RESERVE,
@@ -497,7 +492,7 @@ const char *disk_set_migration_obstacle(const struct disk_set *set)
     if (set->must_stay) {
         return "its ephemeral disk is of an older VM format, which cannot leave this node";
     }
-    if (!set->is_ephemeral && !set->is_shared && !set->place.folder) {
+    if (!set->is_ephemeral && !set->is_shared && !set->storage) {
         return "the source has not been told where the disk lies";
     }
     for (unsigned i = 0; i < set->wanted.count; i++) {

@@ -1,13 +1,9 @@
 #include "nodeagent/disk/disk_tasks.h"
 
-#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/table.h"
 #include "lib/base/text.h"
-#include "nodeagent/storage/disk_storage.h"
-#include "nodeagent/storage/label_file.h"
-#include "nodeagent/storage/pool_import.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +22,7 @@ struct disk_job {
     /* The thread owns these until the job is done. */
     enum status status;
     struct refusal refusal;
-    int files[STORE_FILE_COUNT];
+    struct disk_handle files;
 };
 
 /* --- reports --- */
@@ -75,32 +71,25 @@ static enum status snapshot_do(struct disk_job *job)
     const struct disk_task *task = &job->task;
 
     if (task->order.state.writer == 0) {
-        TRY(disk_storage_open(&task->place, DISK_FILES_ANY, job->files, &job->refusal));
-        fd_close_all(job->files, STORE_FILE_COUNT);
+        TRY(disk_driver(&task->place)
+                ->open(&task->place, 0, DISK_FILES_ANY, &job->files, &job->refusal));
+        disk_handle_close(&job->files);
     }
-    return disk_storage_snapshot(&task->place, task->number, &job->copying, &job->refusal);
-}
-
-static enum status erase_do(struct disk_job *job)
-{
-    const struct disk_place *place = &job->task.place;
-
-    TRY(disk_dispose(place, &job->task.order, &job->task.grounds, &job->refusal));
-    if (place->folder) {
-        label_file_remove(place);
-    }
-    return STATUS_OK;
+    return disk_driver(&task->place)
+        ->snapshot(&task->place, task->number, &job->copying, &job->refusal);
 }
 
 static enum status pool_copy_do(struct disk_job *job)
 {
-    struct ceph_pool *pool = job->tasks->config.pool;
+    const struct storage *shared = job->tasks->config.shared_storage;
     const struct disk_task *task = &job->task;
 
-    return pool && task->place.folder ? pool_import(&task->place, &task->order, pool, task->number,
-                                                    &job->copying, &job->refusal)
-                                      : refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE,
-                                               "its node has a shared directory, and no Ceph pool");
+    if (!shared || !shared->driver->import || task->place.storage == shared) {
+        return refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE,
+                      "its node has a shared directory, and no Ceph pool");
+    }
+    return shared->driver->import(shared, &task->place, &task->order, task->number, &job->copying,
+                                  &job->refusal);
 }
 
 /* STATUS_BUSY reports the progress. */
@@ -127,7 +116,7 @@ static enum status task_do(struct disk_job *job)
 
     switch (job->kind) {
     case DISK_TASK_ERASE:
-        return erase_do(job);
+        return disk_dispose(&task->place, &task->order, &task->grounds, &job->refusal);
     case DISK_TASK_TIDY:
         return disk_dispose_snapshots(&task->place, task->number, &task->order, &task->grounds,
                                       &job->refusal);
@@ -136,8 +125,8 @@ static enum status task_do(struct disk_job *job)
     case DISK_TASK_COPY_TO_POOL:
         return pool_copy_do(job);
     case DISK_TASK_MAKE_FILES:
-        return disk_folder_open(&task->place, task->number, DISK_FILES_NEW, job->files,
-                                &job->refusal);
+        return disk_driver(&task->place)
+            ->open(&task->place, task->number, DISK_FILES_NEW, &job->files, &job->refusal);
     }
     return STATUS_UNSUPPORTED;
 }
@@ -164,7 +153,7 @@ static void job_report(struct disk_job *job)
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
 
     if (job->kind == DISK_TASK_MAKE_FILES) {
-        config->on_files(config->argument, &job->task, job->status, &job->refusal, job->files);
+        config->on_files(config->argument, &job->task, job->status, &job->refusal, &job->files);
     } else if (job->kind == DISK_TASK_COPY_TO_POOL) {
         pool_copy_report(job, job->status);
     } else if (job->status == STATUS_OK) {
@@ -186,9 +175,7 @@ static void done_job(void *argument)
     if (!job->tasks->config.uplink->is_closing) {
         job_report(job);
     }
-    if (job->kind == DISK_TASK_MAKE_FILES && job->status == STATUS_OK) {
-        fd_close_all(job->files, STORE_FILE_COUNT);
-    }
+    disk_handle_close(&job->files);
     free(job);
 }
 
@@ -222,7 +209,7 @@ bool disk_tasks_start(struct disk_tasks *tasks, enum disk_task_kind kind,
         job_meets(job, kind, task);
         return false;
     }
-    if (!disk_place_is_reached(&task->place)) {
+    if (!task->place.storage) {
         return false;
     }
     job = calloc(1, sizeof *job);

@@ -49,9 +49,9 @@ struct disk_tasks_config {
     /* Receives the result of DISK_TASK_MAKE_FILES; the other kinds report theirs to the
      * coordinator. With STATUS_OK the files are open until it returns. */
     void (*on_files)(void *argument, const struct disk_task *task, enum status status,
-                     const struct refusal *refusal, const int files[STORE_FILE_COUNT]);
+                     const struct refusal *refusal, const struct disk_handle *files);
     void *argument;
-    struct ceph_pool *pool; /* may be NULL */
+    const struct storage *shared_storage; /* may be NULL */
 };
 
 struct disk_tasks *disk_tasks_new(const struct disk_tasks_config *config);

@@ -191,7 +191,7 @@ static void on_timer(void *argument)
 }
 
 void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
-                         const struct refusal *refusal, const int files[STORE_FILE_COUNT])
+                         const struct refusal *refusal, const struct disk_handle *files)
 {
     struct live_snapshot *snapshot = disk->snapshot;
 
@@ -208,10 +208,10 @@ void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum statu
     snapshot->asked++;
     /* An earlier agent may have left one. */
     disk_client_ask(disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
-    if (disk->set->place.pool) {
+    if (!files) {
         disk_client_mark(disk->store, number, on_looked, disk);
     } else {
-        disk_client_copy(disk->store, files, on_looked, disk);
+        disk_client_copy(disk->store, files->fds, on_looked, disk);
     }
 }
 
@@ -245,14 +245,13 @@ void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task
         return;
     }
     disk_snapshot_drop(disk, task->number);
-    if (disk->set->place.pool ||
-        disk_tasks_start(disk->set->service->tasks, DISK_TASK_MAKE_FILES, task)) {
+    if (disk->set->storage && disk->set->storage->driver->cuts_snapshots) {
         snapshot->task = *task;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
-    }
-    /* A snapshot in a pool needs no files. */
-    if (disk->set->place.pool) {
         disk_snapshot_begin(disk, task->number, STATUS_OK, &(struct refusal){0}, NULL);
+    } else if (disk_tasks_start(disk->set->service->tasks, DISK_TASK_MAKE_FILES, task)) {
+        snapshot->task = *task;
+        snapshot->phase = SNAPSHOT_PHASE_OPENING;
     }
 }
 

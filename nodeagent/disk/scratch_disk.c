@@ -33,7 +33,7 @@ enum status scratch_disk_open(struct disk_set *set, struct image_set *files,
     files->overlay = pair[1];
     setup.key = secret_view(&key);
     setup.nbd_fd = engine_end;
-    memcpy(setup.files, files->store, sizeof setup.files);
+    memcpy(setup.files, files->store.fds, sizeof setup.files);
     TRY(disk_client_open_second(set->boot.store, &scratch_id, ret_client));
     /* Requests are handled in their order, so the second one fails if the first one has. */
     disk_client_setup(*ret_client, &setup, NULL, NULL);

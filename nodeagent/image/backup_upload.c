@@ -3,7 +3,6 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/message.h"
 #include "lib/image/image_copy.h"
-#include "nodeagent/storage/disk_storage.h"
 
 #include <inttypes.h>
 
@@ -120,12 +119,13 @@ static enum status disk_upload(struct backup_upload *upload, size_t index,
 {
     const Tccp__VmBackupSource *source = upload->order->disks[index];
     OWN(backup_call) struct backup_call call = backup_call_new(upload);
-    struct disk_place place = upload->storage;
+    struct disk_place place = {.storage = upload->storage};
+    struct disk_handle snapshot;
     char mode[40];
 
     (void)message_digest(source->id, &place.disk);
-    TRY(disk_storage_open_snapshot(&place, source->number, call.inputs + OWN_INPUT_COUNT,
-                                   ret_refusal));
+    TRY(disk_driver(&place)->open_read_only(&place, source->number, &snapshot, ret_refusal));
+    disk_handle_release(&snapshot, call.inputs + OWN_INPUT_COUNT);
     call.file_count = STORE_FILE_COUNT;
     (void)snprintf(mode, sizeof mode, "--changes=%" PRIu64, source->since);
     TRY(call_run(&call, mode, backup_archive_name(upload->order->time_s, &place.disk).text,
@@ -206,7 +206,7 @@ static enum status blob_upload(struct backup_upload *upload, const Tccp__VmBacku
 
 static enum status all_upload(struct backup_upload *upload, struct refusal *ret_refusal)
 {
-    if (!disk_place_is_reached(&upload->storage)) {
+    if (!upload->storage) {
         return refuse(ret_refusal, REFUSAL_DISK_MISSING, "the node does not reach the VM's disks");
     }
     /* A lifecycle rule or a person may have emptied the bucket, which would spoil every increment.

@@ -14,12 +14,12 @@
 #include "lib/protocol/disk/backup_layout.h"
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/image/image_source.h"
-#include "nodeagent/storage/disk_folder.h"
+#include "nodeagent/storage/storage.h"
 
 struct backup_upload {
     const struct download_settings *settings;
     const Tccp__VmBackupOrder *order; /* backup_order_is_valid() */
-    struct disk_place storage;        /* of all the disks; its id is not used */
+    const struct storage *storage;    /* of all the disks; NULL if the node lacks it */
     bool (*lasts)(void *argument);    /* Asked a few times a second; false ends the step. */
     void *argument;
 

@@ -2,7 +2,6 @@
 
 #include "lib/base/descriptor.h"
 #include "nodeagent/image/fetch_call.h"
-#include "nodeagent/storage/disk_storage.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -63,9 +62,12 @@ enum status export_upload(const struct export_target *target, struct disk_copyin
                           struct refusal *ret_refusal)
 {
     OWN(upload_files) struct upload_files files = {-1, {-1, -1, -1, -1, -1}, copying};
+    struct disk_handle snapshot;
 
     TRY(files_open(target->store, &files));
-    TRY(disk_storage_open_snapshot(&target->place, target->number, files.inputs + 1, ret_refusal));
+    TRY(disk_driver(&target->place)
+            ->open_read_only(&target->place, target->number, &snapshot, ret_refusal));
+    disk_handle_release(&snapshot, files.inputs + 1);
     TRY(helper_run(target, "--export", &files, FETCH_INPUT_COUNT, ret_refusal));
     return progress_take(&files) ? STATUS_OK : STATUS_CLOSED;
 }

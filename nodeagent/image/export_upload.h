@@ -6,7 +6,7 @@
 
 #include "lib/protocol/image/image_store.h"
 #include "nodeagent/image/image_source.h"
-#include "nodeagent/storage/disk_folder.h"
+#include "nodeagent/storage/storage.h"
 
 struct export_target {
     const struct download_settings *settings;

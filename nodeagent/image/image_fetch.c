@@ -5,7 +5,6 @@
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "nodeagent/storage/disk_disposal.h"
-#include "nodeagent/storage/disk_storage.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,14 +24,12 @@ void image_set_close(struct image_set *set)
     fd_close(&set->disk);
     fd_close(&set->overlay);
     fd_close(&set->profile);
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        fd_close(&set->store[i]);
-    }
+    disk_handle_close(&set->store);
 }
 
 static bool has_persistent_disk(const struct image_order *order)
 {
-    return order->disk_folder || order->disk_pool;
+    return order->disk_storage != NULL;
 }
 
 static enum status blob_get(const struct image_order *order, const char *what,
@@ -127,14 +124,14 @@ static enum status base_get(const struct image_order *order, const char *what,
 static enum status disk_get(const struct image_order *order, struct image_set *set,
                             struct refusal *ret_refusal)
 {
-    const struct disk_place place = {order->disk_folder, order->vm, order->disk_pool};
+    const struct disk_place place = {.storage = order->disk_storage, .disk = order->vm};
 
     if (order->move_generation != 0) {
         TRY(disk_make_way(&place, ret_refusal));
     }
     if (order->restore != 0) {
         const enum status status =
-            disk_storage_restore(&place, order->restore, order->restoring, ret_refusal);
+            disk_driver(&place)->restore(&place, order->restore, order->restoring, ret_refusal);
 
         if (status == STATUS_FULL || status == STATUS_IO) {
             return refuse(ret_refusal, REFUSAL_DISK_MISSING, "the snapshot cannot be copied: %s",
@@ -142,7 +139,7 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
         }
         TRY(status);
     }
-    TRY(disk_storage_open(&place, order->disk_opening, set->store, ret_refusal));
+    TRY(disk_driver(&place)->open(&place, 0, order->disk_opening, &set->store, ret_refusal));
     disk_mark_moving(&place, order->move_generation);
     return STATUS_OK;
 }
@@ -151,6 +148,7 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
 static enum status ephemeral_files_make(const struct image_order *order, struct image_set *set,
                                         struct refusal *ret_refusal)
 {
+    set->store = DISK_HANDLE_OF_FILES;
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         char path[PATH_MAX];
 
@@ -158,8 +156,8 @@ static enum status ephemeral_files_make(const struct image_order *order, struct 
                      store_file_name((enum store_file)i)) >= PATH_MAX) {
             return STATUS_TOO_LARGE;
         }
-        set->store[i] = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (set->store[i] < 0 || unlink(path) != 0) {
+        set->store.fds[i] = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (set->store.fds[i] < 0 || unlink(path) != 0) {
             return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE,
                           "the node's state directory takes no file: %s", strerror(errno));
         }

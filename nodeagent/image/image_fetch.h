@@ -8,18 +8,18 @@
 
 #include "nodeagent/image/image_cache.h"
 #include "nodeagent/image/image_overlay.h"
-#include "nodeagent/storage/disk_folder.h"
+#include "nodeagent/storage/storage.h"
 
 /* Descriptors; -1: none. */
 struct image_set {
     int kernel, initrd; /* sealed memory; only with a kernel */
     int disk;           /* only to be read */
     int overlay;
-    int profile;                 /* only to be read; see image_order */
-    int store[STORE_FILE_COUNT]; /* for the disk engine, instead of an overlay */
-    uint64_t image_size;         /* bytes of the boot image, as the guest sees it */
+    int profile;              /* only to be read; see image_order */
+    struct disk_handle store; /* for the disk engine, instead of an overlay */
+    uint64_t image_size;      /* bytes of the boot image, as the guest sees it */
 };
-#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {-1, -1, -1, -1}, 0})
+#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {0}, 0})
 void image_set_close(struct image_set *set);
 
 struct image_order {
@@ -40,8 +40,7 @@ struct image_order {
     struct view overlay_key;   /* text; not for one that exists */
     bool has_ephemeral_store;  /* The disk engine gets new files without names in `folder`. */
     bool skips_kernel;         /* The VM boots another image. */
-    const char *disk_folder;   /* NULL if the disk is ephemeral, or is in the pool */
-    struct ceph_pool *disk_pool;
+    const struct storage *disk_storage; /* NULL if the disk is ephemeral */
     enum disk_opening disk_opening;
     uint64_t move_generation; /* of the migration that will fill the new files; 0: none */
     uint64_t restore;         /* the snapshot whose files take the disk's place first; 0: none */
@@ -53,7 +52,7 @@ struct image_order {
 
 /*
  * STATUS_CLOSED: cancelled. Refusals say which blob: those of image_cache_get(), and MALFORMED;
- * those of the overlay see image_overlay.h, of a lasting disk disk_folder.h. On failure nothing is
+ * those of the overlay see image_overlay.h, of a lasting disk storage.h. On failure nothing is
  * left but an overlay that was there, OVERLAY_SHARED_NEW's forerunner excepted. A shared overlay
  * outlives the set: image_overlay_remove().
  */

@@ -1,17 +1,13 @@
 #include "nodeagent/migration/disk_stream.h"
 
-#include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
-#include "lib/base/text.h"
 #include "lib/crypto/aead.h"
 #include "lib/crypto/entropy.h"
 #include "lib/crypto/kdf.h"
 #include "lib/disk/store_archive.h"
-#include "lib/protocol/disk/disk_keys.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/address.h"
 #include "nodeagent/storage/disk_disposal.h"
-#include "nodeagent/storage/kept_directory.h"
 
 #include <endian.h>
 #include <netdb.h>
@@ -22,14 +18,14 @@
 enum {
     FRAME_SIZE_MAX = 1 << 20, /* bytes of plaintext */
     SALT_SIZE = 32,
-    SYNC_EVERY_SIZE = 64 << 20,  /* so that no single sync takes long */
     OVERHEAD_SIZE_MAX = 1 << 30, /* what the files of a tiny disk may take */
     POLL_MS = 100,
     CONNECT_TIMEOUT_MS = 5000,
     SILENCE_TIMEOUT_MS = 60000,
 };
 
-static const char *const small_files[] = {"label", DISK_KEYS_FILE};
+_Static_assert((int)COPY_WRITE_SIZE_MAX <= (int)FRAME_SIZE_MAX, "a write is one frame");
+_Static_assert(DISK_RECORD_COUNT == 2, "the stream has exactly these records, in their order");
 
 /* One end of a stream. */
 struct channel {
@@ -38,9 +34,10 @@ struct channel {
     struct secret key;
     uint64_t frame_count;
     struct bytes buffer; /* has room for a sealed frame */
-    int directory;
-    int files[STORE_FILE_COUNT]; /* of the part under way */
-    uint64_t part_size, unsynced_size;
+    /* The source opens the disk and all snapshots first. The destination uses only the first. */
+    struct disk_handle files[1 + DISK_SNAPSHOT_COUNT_MAX];
+    struct file_sink sink;
+    uint64_t part_size;
 };
 
 static struct channel channel_of(struct disk_stream *stream, struct refusal *refusal)
@@ -48,46 +45,18 @@ static struct channel channel_of(struct disk_stream *stream, struct refusal *ref
     struct bytes buffer = {0};
 
     ASSERT(bytes_new(FRAME_SIZE_MAX + AEAD_TAG_SIZE, &buffer) == STATUS_OK);
-    return (struct channel){.stream = stream,
-                            .refusal = refusal,
-                            .buffer = buffer,
-                            .directory = -1,
-                            .files = {-1, -1, -1, -1}};
-}
-
-static void files_close(struct channel *channel)
-{
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        fd_close(&channel->files[i]);
-    }
+    return (struct channel){.stream = stream, .refusal = refusal, .buffer = buffer};
 }
 
 static void channel_free(struct channel *channel)
 {
-    files_close(channel);
-    fd_close(&channel->directory);
+    for (size_t i = 0; i < ARRAY_SIZE(channel->files); i++) {
+        disk_handle_close(&channel->files[i]);
+    }
     secret_free(&channel->key);
     bytes_free(&channel->buffer);
 }
 DEFINE_OWN_VALUE(channel, channel_free)
-
-static enum status file_check(const struct channel *channel, bool has_worked)
-{
-    return has_worked ? STATUS_OK
-                      : refuse(channel->refusal, REFUSAL_DISK_MISSING, "%s", strerror(errno));
-}
-
-static enum status files_open(struct channel *channel, uint64_t number, int flags)
-{
-    files_close(channel);
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        channel->files[i] =
-            fd_open_regular(channel->directory, disk_file_name(number, (enum store_file)i).text,
-                            flags | O_NOFOLLOW);
-        TRY(file_check(channel, channel->files[i] >= 0));
-    }
-    return STATUS_OK;
-}
 
 /* The disk comes first, and then its snapshots. */
 static uint64_t number_at(const struct disk_stream *stream, unsigned index)
@@ -227,122 +196,85 @@ static enum status frame_receive(struct channel *channel, struct bytes *frame)
 
 /* --- the source --- */
 
-static enum status extent_send(struct channel *channel, struct store_extent extent)
+static enum status head_send(void *argument, struct store_extent extent)
 {
-    const int fd = channel->files[extent.file];
     uint8_t head[STORE_ARCHIVE_HEAD_SIZE];
 
     store_archive_head(&extent, head);
-    TRY(frame_send(channel, VIEW_OF_ARRAY(head)));
-    TRY(file_check(channel, lseek(fd, (off_t)extent.offset, SEEK_SET) >= 0));
-    while (extent.size > 0) {
-        const size_t size = min_u64(extent.size, FRAME_SIZE_MAX);
+    return frame_send(argument, VIEW_OF_ARRAY(head));
+}
 
-        /* The file may end within its last block. */
-        memset(channel->buffer.data, 0, size);
-        TRY(file_check(channel, fd_read_all(fd, channel->buffer.data, size) >= 0));
-        TRY(frame_send(channel, (struct view){channel->buffer.data, size}));
-        atomic_fetch_add(&channel->stream->copying.copied_size, size);
-        extent.size -= size;
+static enum status data_send(void *argument, UNUSED enum store_file file, UNUSED uint64_t offset,
+                             struct view data)
+{
+    return frame_send(argument, data);
+}
+
+/* A lost snapshot must not strand its disk, whose owner cannot delete it while it is detached. */
+static enum status source_open(struct channel *channel)
+{
+    struct disk_stream *stream = channel->stream;
+    const struct disk_place *place = &stream->place;
+    struct stored_survey survey;
+
+    TRY(disk_driver(place)->survey(place, &survey, channel->refusal));
+    for (unsigned i = 0; i <= stream->order.snapshot_count; i++) {
+        const uint64_t number = number_at(stream, i);
+
+        if (!stored_survey_lacks(&survey, number)) {
+            TRY(disk_driver(place)->open_read_only(place, number, &channel->files[i],
+                                                   channel->refusal));
+            atomic_fetch_add(&stream->copying.size, disk_handle_used_size(&channel->files[i]));
+        } else if (number == stream->order.restore && stream->order.state.sequence != 0) {
+            return refuse(channel->refusal, REFUSAL_DISK_MISSING, "they are missing");
+        }
     }
     return STATUS_OK;
 }
 
-static enum status file_send(struct channel *channel, enum store_file file)
+static enum status archive_send(struct channel *channel, const struct disk_handle *files)
 {
-    const off_t block = STORE_ARCHIVE_BLOCK_SIZE;
-    off_t start, end = 0;
+    const struct copy_sink sink = {channel, head_send, data_send};
 
-    while ((start = lseek(channel->files[file], end, SEEK_DATA)) >= 0) {
-        end = lseek(channel->files[file], start, SEEK_HOLE);
-        TRY(file_check(channel, end > start));
-        start = start / block * block;
-        end = (end + block - 1) / block * block;
-        TRY(extent_send(channel,
-                        (struct store_extent){file, (uint64_t)start, (uint64_t)(end - start)}));
-    }
-    return file_check(channel, errno == ENXIO);
-}
-
-static bool is_absent(const struct channel *channel, const char *name)
-{
-    return channel->directory < 0 ||
-           (faccessat(channel->directory, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT);
-}
-
-/* A lost snapshot must not strand its disk, whose owner cannot delete it while it is detached. */
-static enum status archive_send(struct channel *channel, uint64_t number)
-{
-    const struct disk_order *order = &channel->stream->order;
-
-    if (!is_absent(channel, disk_file_name(number, STORE_FILE_TREE).text)) {
-        TRY(files_open(channel, number, O_RDONLY));
+    if (files->kind != DISK_HANDLE_CLOSED) {
         TRY(frame_send(channel, view_string(STORE_ARCHIVE_MAGIC)));
-        for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-            TRY(file_send(channel, (enum store_file)i));
-        }
-    } else if (number == order->restore && order->state.sequence != 0) {
-        return refuse(channel->refusal, REFUSAL_DISK_MISSING, "they are missing");
+        TRY(copy_loop_run(files, &sink, &channel->stream->copying));
     }
     return frame_send(channel, view_string(""));
 }
 
-static enum status small_file_send(struct channel *channel, const char *name)
+static enum status record_send(struct channel *channel, enum disk_record record)
 {
-    OWN(fd) int fd = -1;
-    ssize_t size = 0;
+    const struct disk_place *place = &channel->stream->place;
+    OWN(bytes) struct bytes content = {0};
 
-    if (!is_absent(channel, name)) {
-        fd = fd_open_regular(channel->directory, name, O_RDONLY | O_NOFOLLOW);
-        size = fd < 0 ? -1 : fd_read_all(fd, channel->buffer.data, FRAME_SIZE_MAX);
-    }
-    TRY(file_check(channel, size >= 0));
-    return frame_send(channel, (struct view){channel->buffer.data, (size_t)size});
-}
-
-static void size_estimate(const struct channel *channel)
-{
-    for (unsigned i = 0; i <= channel->stream->order.snapshot_count; i++) {
-        for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
-            const struct disk_file_name name =
-                disk_file_name(number_at(channel->stream, i), (enum store_file)file);
-            struct stat info;
-
-            if (fstatat(channel->directory, name.text, &info, AT_SYMLINK_NOFOLLOW) == 0) {
-                atomic_fetch_add(&channel->stream->copying.size,
-                                 (uint64_t)info.st_blocks * S_BLKSIZE);
-            }
-        }
-    }
+    TRY(disk_driver(place)->read_record(place, record, &content, channel->refusal));
+    return frame_send(channel, content.size > 0 ? bytes_view(&content) : view_string(""));
 }
 
 enum status disk_stream_send(struct disk_stream *stream, struct refusal *ret_refusal)
 {
     OWN(channel) struct channel channel = channel_of(stream, ret_refusal);
-    OWN(fd) int all = -1;
 
-    TRY(disk_folder_find(&stream->place, &all, &channel.directory, ret_refusal));
+    TRY(source_open(&channel));
     disk_mark_moving(&stream->place, stream->generation);
-    size_estimate(&channel);
     TRY(key_agree(&channel, POLLOUT));
     for (unsigned i = 0; i <= stream->order.snapshot_count; i++) {
-        TRY(archive_send(&channel, number_at(stream, i)));
+        TRY(archive_send(&channel, &channel.files[i]));
     }
-    for (size_t i = 0; i < ARRAY_SIZE(small_files); i++) {
-        TRY(small_file_send(&channel, small_files[i]));
+    for (enum disk_record record = 0; record < DISK_RECORD_COUNT; record++) {
+        TRY(record_send(&channel, record));
     }
     return STATUS_OK;
 }
 
 /* --- the destination --- */
 
-static enum status files_sync(struct channel *channel)
+static enum status sink_outcome(const struct channel *channel, enum status status)
 {
-    channel->unsynced_size = 0;
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        TRY(file_check(channel, fsync(channel->files[i]) == 0));
-    }
-    return STATUS_OK;
+    return status == STATUS_OK
+               ? STATUS_OK
+               : refuse(channel->refusal, REFUSAL_DISK_MISSING, "%s", strerror(errno));
 }
 
 static enum status extent_write(void *argument, enum store_file file, uint64_t offset,
@@ -351,16 +283,14 @@ static enum status extent_write(void *argument, enum store_file file, uint64_t o
     struct channel *channel = argument;
 
     channel->part_size += data.size;
-    channel->unsynced_size += data.size;
     if (channel->part_size > 2 * channel->stream->order.size + OVERHEAD_SIZE_MAX) {
         return STATUS_TOO_LARGE;
     }
-    TRY(file_check(channel, lseek(channel->files[file], (off_t)offset, SEEK_SET) >= 0 &&
-                                fd_write_all(channel->files[file], data)));
-    return channel->unsynced_size < SYNC_EVERY_SIZE ? STATUS_OK : files_sync(channel);
+    return sink_outcome(channel, file_sink_write(&channel->sink, file, offset, data));
 }
 
-static enum status archive_receive(struct channel *channel, uint64_t number)
+static enum status archive_receive(struct channel *channel, const struct disk_place *incoming,
+                                   uint64_t number)
 {
     struct store_unpacker unpacker = {.write = extent_write, .argument = channel};
     OWN(bytes) struct bytes frame = {0};
@@ -369,75 +299,67 @@ static enum status archive_receive(struct channel *channel, uint64_t number)
     if (frame.size == 0) {
         return STATUS_OK;
     }
-    TRY(files_open(channel, number, O_WRONLY | O_CREAT | O_EXCL));
+    disk_handle_close(channel->files);
+    TRY(disk_driver(incoming)->open(incoming, number, DISK_FILES_NEW, channel->files,
+                                    channel->refusal));
+    channel->sink = (struct file_sink){.files = channel->files};
     channel->part_size = 0;
     while (frame.size > 0) {
         TRY(store_archive_parse(&unpacker, bytes_view(&frame)));
         TRY(frame_receive(channel, &frame));
     }
-    return store_archive_is_whole(&unpacker) ? files_sync(channel) : STATUS_MALFORMED;
+    if (!store_archive_is_whole(&unpacker)) {
+        return STATUS_MALFORMED;
+    }
+    return sink_outcome(channel, file_sink_sync(&channel->sink));
 }
 
-static enum status small_file_receive(struct channel *channel, const char *name)
+static enum status record_receive(struct channel *channel, const struct disk_place *incoming,
+                                  enum disk_record record)
 {
     OWN(bytes) struct bytes frame = {0};
-    OWN(fd) int fd = -1;
 
     TRY(frame_receive(channel, &frame));
     if (frame.size == 0) {
         return STATUS_OK;
     }
-    fd = fd_open_regular(channel->directory, name, O_WRONLY | O_CREAT | O_EXCL);
-    return file_check(channel, fd >= 0 && fd_write_all(fd, bytes_view(&frame)) && fsync(fd) == 0);
+    return disk_driver(incoming)->write_record(incoming, record, bytes_view(&frame));
 }
 
-static enum status copy_receive(struct channel *channel, int incoming)
+static enum status copy_receive(struct channel *channel)
 {
     const struct disk_stream *stream = channel->stream;
+    const struct disk_place *place = &stream->place;
+    const struct disk_place incoming = {place->storage, place->disk, .is_incoming = true};
+    const struct storage_moves *moves = disk_driver(place)->moves;
 
-    channel->directory =
-        disk_subdirectory_open(incoming, hex_digest(&stream->place.disk).text, true);
-    TRY(file_check(channel, channel->directory >= 0));
+    TRY(disk_discard_incoming(place, channel->refusal));
+    TRY(moves->mark(&incoming, stream->generation, channel->refusal));
     TRY(key_agree(channel, POLLIN));
     for (unsigned i = 0; i <= stream->order.snapshot_count; i++) {
-        TRY(archive_receive(channel, number_at(stream, i)));
+        TRY(archive_receive(channel, &incoming, number_at(stream, i)));
     }
-    for (size_t i = 0; i < ARRAY_SIZE(small_files); i++) {
-        TRY(small_file_receive(channel, small_files[i]));
+    for (enum disk_record record = 0; record < DISK_RECORD_COUNT; record++) {
+        TRY(record_receive(channel, &incoming, record));
     }
-    TRY(file_check(channel, disk_move_mark_create(channel->directory, stream->generation)));
-    return atomic_load(stream->copying.is_cancelled) ? STATUS_CLOSED : STATUS_OK;
-}
-
-static enum status copy_install(const struct channel *channel, int incoming, int all)
-{
-    const struct disk_place *place = &channel->stream->place;
-
+    if (atomic_load(stream->copying.is_cancelled)) {
+        return STATUS_CLOSED;
+    }
     TRY(disk_make_way(place, channel->refusal));
-    /* What is left there holds no data, but would make the rename fail. */
-    (void)kept_directory_erase(all, &place->disk, &(uint64_t){0});
-    return file_check(channel, renameat(incoming, hex_digest(&place->disk).text, all,
-                                        hex_digest(&place->disk).text) == 0 &&
-                                   fsync(all) == 0 && fsync(incoming) == 0);
+    return moves->install(place, channel->refusal);
 }
 
 enum status disk_stream_receive(struct disk_stream *stream, struct refusal *ret_refusal)
 {
     OWN(channel) struct channel channel = channel_of(stream, ret_refusal);
-    OWN(fd) int all = -1, own = -1, incoming = -1;
-    enum status status;
+    const struct disk_place *place = &stream->place;
+    enum status status =
+        disk_driver(place)->moves->find_mark(place, stream->generation, ret_refusal);
 
-    TRY(disk_folder_find(&stream->place, &all, &own, ret_refusal));
-    if (own >= 0 && faccessat(own, disk_move_mark_name(stream->generation).text, F_OK,
-                              AT_SYMLINK_NOFOLLOW) == 0) {
-        return file_check(&channel, fsync(all) == 0);
+    if (status == STATUS_NOT_FOUND) {
+        status = copy_receive(&channel);
+        disk_handle_close(channel.files);
+        (void)!disk_discard_incoming(place, NULL);
     }
-    disk_discard_incoming(&stream->place);
-    incoming = disk_subdirectory_open(all, DISK_INCOMING_DIRECTORY, true);
-    status = copy_receive(&channel, incoming);
-    if (status == STATUS_OK) {
-        status = copy_install(&channel, incoming, all);
-    }
-    disk_discard_incoming(&stream->place);
     return status;
 }

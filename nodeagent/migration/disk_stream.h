@@ -17,12 +17,12 @@
 #define TCCP_NODEAGENT_DISK_STREAM_H
 
 #include "lib/base/secret.h"
-#include "nodeagent/storage/disk_folder.h"
+#include "nodeagent/storage/storage.h"
 
 enum { DISK_STREAM_SECRET_SIZE = 32 };
 
 struct disk_stream {
-    struct disk_place place;
+    struct disk_place place; /* Its driver has to have `moves`. */
     struct disk_order order;
     uint64_t generation; /* of the move */
     struct secret secret;

@@ -245,7 +245,7 @@ static void attempt_begin(struct attempt *attempt, const Tccp__VmCommand *comman
     const Tccp__DiskTransfer *peer = command->transfer;
     struct disk_stream *stream = &attempt->stream;
 
-    if (!config->directory || !disk_order_of_message(command->disk, &stream->order) ||
+    if (!config->storage || !disk_order_of_message(command->disk, &stream->order) ||
         (peer && (!peer->address[0] || peer->secret.len != DISK_STREAM_SECRET_SIZE ||
                   secret_copy(protobuf_view(peer->secret), &stream->secret) != STATUS_OK))) {
         attempt_fail(attempt, "a node cannot carry out the coordinator's command", false);
@@ -286,7 +286,7 @@ void disk_transfers_command(struct disk_transfers *transfers, const struct diges
     }
     attempt = malloc(sizeof *attempt);
     ASSERT(attempt);
-    *attempt = (struct attempt){.stream = {.place = {transfers->config.directory, *disk},
+    *attempt = (struct attempt){.stream = {.place = {transfers->config.storage, *disk},
                                            .generation = command->generation,
                                            .copying.is_cancelled = &attempt->is_cancelled,
                                            .socket = -1},

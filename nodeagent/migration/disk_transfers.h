@@ -20,9 +20,9 @@ struct disk_transfers_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
     struct disk_service *disks;
-    const char *directory;       /* of local disks */
-    struct migration_port *port; /* NULL: this node can only send */
-    const char *address;         /* of that port */
+    const struct storage *storage; /* of local disks */
+    struct migration_port *port;   /* NULL: this node can only send */
+    const char *address;           /* of that port */
 };
 
 struct disk_transfers *disk_transfers_new(const struct disk_transfers_config *config);

@@ -36,14 +36,6 @@ static uint64_t monotonic_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-bool pool_link_is_passed(const int fds[STORE_FILE_COUNT])
-{
-    struct stat info;
-
-    /* The library's fstat() makes a call that also takes paths, which tccp-disk may not use. */
-    return syscall(SYS_fstat, fds[0], &info) == 0 && S_ISSOCK(info.st_mode);
-}
-
 enum status pool_link_new(int socket, int memory, struct pool_link **ret_link)
 {
     void *mapped = mmap(NULL, POOL_MEMORY_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);

@@ -1,6 +1,7 @@
 /*
  * The client's end of one tccp-rbd: a socket and shared memory. It is for one thread, and uses only
- * system calls that the filters of tccp-disk and tccp-fetch allow.
+ * system calls that the filters of tccp-disk and tccp-fetch allow. A link is passed between
+ * processes in the place of a disk's files: first its socket, and then its memory three times.
  *
  * Invariants:
  * - Every request has a deadline, because Ceph waits forever. While any request is overdue, no call
@@ -17,10 +18,6 @@
 enum { POOL_PATIENCE_MS = 10000, POOL_LOCK_PATIENCE_MS = 60000 };
 
 struct pool_link;
-
-/* A link is passed between processes in the place of a store's files. The first descriptor is then
- * its socket, and the others are its memory. */
-bool pool_link_is_passed(const int fds[STORE_FILE_COUNT]);
 
 /* The descriptors stay the caller's, and have to outlive the link. STATUS_NO_MEMORY. */
 WARN_UNUSED enum status pool_link_new(int socket, int memory, struct pool_link **ret_link);

@@ -1,10 +1,8 @@
 #include "nodeagent/storage/disk_disposal.h"
 
-#include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
-#include "nodeagent/storage/disk_storage.h"
 
 static bool is_obsolete(const struct stored_survey *files, const struct disk_state *recorded,
                         const struct disposal_grounds *grounds)
@@ -34,7 +32,7 @@ static bool is_obsolete(const struct stored_survey *files, const struct disk_sta
 
 static enum status set_aside(const struct disk_place *place, struct refusal *ret_refusal)
 {
-    TRY(disk_storage_keep(place, KEPT_SET_ASIDE, ret_refusal));
+    TRY(disk_driver(place)->keep(place, KEPT_SET_ASIDE, ret_refusal));
     log_event(LOG_WARNING, "disk-set-aside", "disk=%s", hex_short(digest_view(&place->disk)).text);
     return STATUS_OK;
 }
@@ -58,7 +56,7 @@ enum status disk_dispose_snapshots(const struct disk_place *place, uint64_t boun
 {
     struct stored_survey files;
 
-    TRY(disk_storage_survey(place, &files, ret_refusal));
+    TRY(disk_driver(place)->survey(place, &files, ret_refusal));
     if (files.snapshot_count > SURVEY_SNAPSHOT_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_DISK_MISSING, "it has more than %d snapshots",
                       SURVEY_SNAPSHOT_COUNT_MAX);
@@ -67,10 +65,10 @@ enum status disk_dispose_snapshots(const struct disk_place *place, uint64_t boun
         const uint64_t number = files.snapshots[i];
 
         if (number < bound && snapshot_may_be_forgotten(number, recorded, grounds)) {
-            TRY(disk_storage_keep_snapshot(place, number, ret_refusal));
+            TRY(disk_driver(place)->keep_snapshot(place, number, ret_refusal));
         }
     }
-    return disk_storage_tidy(place, bound, recorded, ret_refusal);
+    return disk_driver(place)->remove_snapshots(place, bound, recorded, ret_refusal);
 }
 
 enum status disk_dispose(const struct disk_place *place, const struct disk_order *recorded,
@@ -78,24 +76,24 @@ enum status disk_dispose(const struct disk_place *place, const struct disk_order
 {
     struct stored_survey files;
 
-    TRY(disk_storage_survey(place, &files, ret_refusal));
-    disk_discard_incoming(place);
+    TRY(disk_driver(place)->survey(place, &files, ret_refusal));
+    (void)!disk_discard_incoming(place, NULL);
     if (!is_obsolete(&files, &recorded->state, grounds)) {
         return set_aside(place, ret_refusal);
     }
     if (grounds->keeps_files) {
-        const enum status status = disk_storage_keep(place, KEPT_DELETED, ret_refusal);
+        const enum status status = disk_driver(place)->keep(place, KEPT_DELETED, ret_refusal);
 
-        /* On a full file system the move can fail, and then erasing is what frees space. A pool
-         * never gives up a kept disk for space, so there the coordinator asks again. */
-        if (status != STATUS_FULL || place->pool) {
+        /* On full storage this can fail, and then erasing is what frees space. Where no kept disk
+         * is ever given up for space, the coordinator asks again. */
+        if (status != STATUS_FULL || !disk_driver(place)->displaces_deleted_disks) {
             return status;
         }
     } else if (!grounds->is_deleted) {
         /* Only the recorded snapshots have moved with the disk. */
         TRY(disk_dispose_snapshots(place, UINT64_MAX, recorded, grounds, ret_refusal));
     }
-    return disk_storage_erase(place, ret_refusal);
+    return disk_driver(place)->erase(place, ret_refusal);
 }
 
 enum status disk_make_way(const struct disk_place *place, struct refusal *ret_refusal)
@@ -103,26 +101,23 @@ enum status disk_make_way(const struct disk_place *place, struct refusal *ret_re
     struct stored_survey files;
 
     /* The coordinator sends no disk to a node on which it knows of a copy. */
-    TRY(disk_storage_survey(place, &files, ret_refusal));
-    return files.has_data ? set_aside(place, ret_refusal) : disk_storage_erase(place, ret_refusal);
+    TRY(disk_driver(place)->survey(place, &files, ret_refusal));
+    return files.has_data ? set_aside(place, ret_refusal)
+                          : disk_driver(place)->erase(place, ret_refusal);
 }
 
-void disk_discard_incoming(const struct disk_place *place)
+enum status disk_discard_incoming(const struct disk_place *place, struct refusal *ret_refusal)
 {
-    OWN(fd) int all = place->folder ? open(place->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    OWN(fd) int incoming = disk_subdirectory_open(all, DISK_INCOMING_DIRECTORY, false);
+    const struct disk_place incoming = {place->storage, place->disk, .is_incoming = true};
 
-    (void)kept_directory_erase(incoming, &place->disk, &(uint64_t){0});
+    return disk_driver(place)->moves ? disk_driver(place)->erase(&incoming, ret_refusal)
+                                     : STATUS_OK;
 }
 
 void disk_mark_moving(const struct disk_place *place, uint64_t generation)
 {
-    OWN(fd) int all = -1, own = -1;
-    struct refusal refusal;
-
-    /* A directory without a mark counts as one of the first era. */
-    if (era_of(generation) > 0 && place->folder &&
-        disk_folder_find(place, &all, &own, &refusal) == STATUS_OK && own >= 0) {
-        (void)disk_move_mark_create(own, generation);
+    /* A disk without a mark counts as one of the first era. */
+    if (era_of(generation) > 0 && place->storage && disk_driver(place)->moves) {
+        (void)!disk_driver(place)->moves->mark(place, generation, NULL);
     }
 }

@@ -4,13 +4,13 @@
  *
  * Invariants:
  * - Files are erased or replaced only with proof that they are obsolete. Without proof they are set
- *   aside (kept_directory.h), and if that fails, so does the operation.
+ *   aside, and if that fails, so does the operation.
  * - An incoming copy is never written over existing files.
  */
 #ifndef TCCP_NODEAGENT_DISK_DISPOSAL_H
 #define TCCP_NODEAGENT_DISK_DISPOSAL_H
 
-#include "nodeagent/storage/disk_folder.h"
+#include "nodeagent/storage/storage.h"
 
 /* Why the coordinator wants files to be removed. */
 struct disposal_grounds {
@@ -26,7 +26,7 @@ struct disposal_grounds {
 };
 
 /* Erases the disk's files, keeps them or sets them aside. `recorded` is what the coordinator knows
- * of the disk. STATUS_FULL, or the refusals of disk_folder.h. */
+ * of the disk. STATUS_FULL, or the refusals of storage.h. */
 WARN_UNUSED enum status disk_dispose(const struct disk_place *place,
                                      const struct disk_order *recorded,
                                      const struct disposal_grounds *grounds,
@@ -39,10 +39,10 @@ WARN_UNUSED enum status disk_dispose_snapshots(const struct disk_place *place, u
 /* Sets aside whatever lies where a copy of the disk is about to arrive. */
 WARN_UNUSED enum status disk_make_way(const struct disk_place *place, struct refusal *ret_refusal);
 
-/* A detached disk is received below this directory. It leaves it before the coordinator hears of
- * the copy, so whatever lies there can be discarded. */
-#define DISK_INCOMING_DIRECTORY "incoming"
-void disk_discard_incoming(const struct disk_place *place);
+/* An incoming copy is installed before the coordinator hears of it, so one that is left over can
+ * always be erased. */
+WARN_UNUSED enum status disk_discard_incoming(const struct disk_place *place,
+                                              struct refusal *ret_refusal);
 
 /* Records that these files are one of the two copies of the move at this generation, so that the
  * coordinator of its era knows them. After a failure they are set aside instead of erased. */

@@ -7,6 +7,7 @@
 enum { SURVEY_SNAPSHOT_COUNT_MAX = 256 };
 
 struct stored_survey {
+    bool exists; /* The disk itself does, whatever snapshots it has. */
     bool has_data;
     uint64_t writer;   /* the last one, according to the file `keys`; 0: not known */
     uint64_t move_era; /* of the last move in which it took part; 0 if there was none */
@@ -15,11 +16,28 @@ struct stored_survey {
     uint64_t snapshots[SURVEY_SNAPSHOT_COUNT_MAX];
 };
 
-static inline void stored_survey_add_snapshot(struct stored_survey *survey, uint64_t number)
+/* `number` is that of a snapshot, or 0 for the disk itself. */
+static inline void stored_survey_add(struct stored_survey *survey, uint64_t number)
 {
-    if (survey->snapshot_count++ < SURVEY_SNAPSHOT_COUNT_MAX) {
+    if (number == 0) {
+        survey->exists = true;
+    } else if (survey->snapshot_count++ < SURVEY_SNAPSHOT_COUNT_MAX) {
         survey->snapshots[survey->snapshot_count - 1] = number;
     }
+}
+
+/* Whether that disk or snapshot certainly does not exist. */
+static inline bool stored_survey_lacks(const struct stored_survey *survey, uint64_t number)
+{
+    if (number == 0) {
+        return !survey->exists;
+    }
+    for (unsigned i = 0; i < survey->snapshot_count; i++) {
+        if (i == SURVEY_SNAPSHOT_COUNT_MAX || survey->snapshots[i] == number) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static inline void stored_survey_add_keys(struct stored_survey *survey, struct view file)

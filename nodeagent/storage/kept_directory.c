@@ -1,13 +1,18 @@
 #include "nodeagent/storage/kept_directory.h"
 
 #include "lib/base/descriptor.h"
-#include "lib/base/text.h"
-#include "lib/protocol/disk/disk_keys.h"
+#include "lib/protocol/disk/disk_retention.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
-enum { COPY_COUNT_MAX = 1000 };
+enum {
+    COPY_COUNT_MAX = 1000,
+    KEPT_S = DISK_KEPT_DAYS * 24 * 3600,
+    /* This is more than the tenth below which `status` warns, so kept disks raise no alert. */
+    FREE_SHARE = 8,
+};
 
 static const char *reason_name(enum kept_reason reason)
 {
@@ -141,10 +146,14 @@ enum status kept_directory_move(int all, int from, const struct digest *disk,
 enum status kept_directory_add(const struct disk_place *place, enum kept_reason reason,
                                struct refusal *ret_refusal)
 {
-    OWN(fd) int all = -1, own = -1;
+    OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
 
-    TRY(disk_folder_find(place, &all, &own, ret_refusal));
-    return own < 0 ? STATUS_OK : kept_directory_move(all, all, &place->disk, reason, ret_refusal);
+    TRY(disk_directory_find(&directory, ret_refusal));
+    if (directory.own < 0) {
+        return STATUS_OK;
+    }
+    return kept_directory_move(directory.parent, directory.parent, &place->disk, reason,
+                               ret_refusal);
 }
 
 /* Whatever is missing cannot be saved, and must not keep the rest from being saved. */
@@ -167,16 +176,17 @@ static bool snapshot_link(int own, uint64_t number, int target)
 enum status kept_directory_add_snapshot(const struct disk_place *place, uint64_t number,
                                         struct refusal *ret_refusal)
 {
-    OWN(fd) int all = -1, own = -1, parent = -1, target = -1;
+    OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
+    OWN(fd) int parent = -1, target = -1;
     enum status status;
 
-    TRY(disk_folder_find(place, &all, &own, ret_refusal));
-    parent = free_parent_open(all, KEPT_SET_ASIDE, &place->disk);
+    TRY(disk_directory_open(&directory, false, ret_refusal));
+    parent = free_parent_open(directory.parent, KEPT_SET_ASIDE, &place->disk);
     if (parent < 0 || mkdirat(parent, hex_digest(&place->disk).text, 0700) != 0) {
         return not_kept(KEPT_SET_ASIDE, ret_refusal);
     }
     target = disk_subdirectory_open(parent, hex_digest(&place->disk).text, false);
-    if (target >= 0 && snapshot_link(own, number, target) && fsync(parent) == 0) {
+    if (target >= 0 && snapshot_link(directory.own, number, target) && fsync(parent) == 0) {
         return STATUS_OK;
     }
     status = not_kept(KEPT_SET_ASIDE, ret_refusal);
@@ -203,4 +213,55 @@ bool kept_directory_erase(int parent, const struct digest *disk, uint64_t *freed
     }
     (void)closedir(files);
     return unlinkat(parent, hex_digest(disk).text, AT_REMOVEDIR) == 0;
+}
+
+/* --- sweeping --- */
+
+static bool disk_erase(int all, const struct kept_disk *disk, uint64_t *freed_size)
+{
+    OWN(fd) int parent = kept_directory_open_parent(all, KEPT_DELETED, disk->copy);
+
+    return kept_directory_erase(parent, &disk->id, freed_size);
+}
+
+/* XFS, Btrfs and ZFS report freed space only later, so this counts what it has erased. Asking the
+ * file system after each disk would erase them all. */
+struct kept_sweep kept_directory_free_space(int all, time_t now_s, uint64_t needed_size)
+{
+    const struct kept_list list = kept_directory_list(all, KEPT_DELETED);
+    struct kept_disk *disks = list.disks;
+    struct kept_sweep sweep = {.has_listed = true};
+    uint64_t freed_size = 0;
+
+    for (size_t i = 0; i < list.count; i++) {
+        if (disks[i].since_s <= now_s - KEPT_S) {
+            sweep.expired_count += disk_erase(all, &disks[i], &freed_size);
+        } else if (freed_size < needed_size) {
+            sweep.displaced_count += disk_erase(all, &disks[i], &freed_size);
+        }
+    }
+    free(disks);
+    return sweep;
+}
+
+static uint64_t space_needed(int directory)
+{
+    struct statvfs system;
+
+    if (fstatvfs(directory, &system) != 0 || system.f_bavail >= system.f_blocks / FREE_SHARE) {
+        return 0;
+    }
+    return (system.f_blocks / FREE_SHARE - system.f_bavail) * system.f_frsize;
+}
+
+struct kept_sweep kept_directory_sweep(const struct storage *storage, time_t now_s, bool is_due)
+{
+    OWN(fd) int all = open(storage->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    OWN(fd) int deleted = kept_directory_open_parent(all, KEPT_DELETED, 0);
+    const uint64_t needed_size = space_needed(deleted);
+
+    if (deleted < 0 || (needed_size == 0 && !is_due)) {
+        return (struct kept_sweep){.has_listed = false};
+    }
+    return kept_directory_free_space(all, now_s, needed_size);
 }

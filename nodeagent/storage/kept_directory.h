@@ -6,17 +6,14 @@
  * Invariants:
  * - One rename moves a disk there, and it never replaces another copy.
  * - The directory's modification time says since when it is kept. There is no other state.
+ * - Deleted disks give way to live ones: while less than an eighth of the file system is free, they
+ *   are erased, oldest first. Disks that were set aside are never swept.
  * - Others may be able to write there, so no link is followed.
  */
 #ifndef TCCP_NODEAGENT_KEPT_DIRECTORY_H
 #define TCCP_NODEAGENT_KEPT_DIRECTORY_H
 
-#include "nodeagent/storage/disk_folder.h"
-
-enum kept_reason {
-    KEPT_DELETED,   /* It is erased after DISK_KEPT_DAYS, or when space is short. */
-    KEPT_SET_ASIDE, /* It may be the only copy, so the node never erases it by itself. */
-};
+#include "nodeagent/storage/disk_directory.h"
 
 struct kept_disk {
     struct digest id;
@@ -49,5 +46,10 @@ WARN_UNUSED enum status kept_directory_add_snapshot(const struct disk_place *pla
 /* Removes a disk's directory in `parent` with all files in it, and adds their bytes to *freed_size.
  * Returns whether it has done so. */
 bool kept_directory_erase(int parent, const struct digest *disk, uint64_t *freed_size);
+
+/* Erases the expired disks, and then the oldest deleted ones until needed_size bytes are freed. */
+struct kept_sweep kept_directory_free_space(int all, time_t now_s, uint64_t needed_size);
+/* The directory driver's `sweep`. */
+struct kept_sweep kept_directory_sweep(const struct storage *storage, time_t now_s, bool is_due);
 
 #endif

@@ -2,8 +2,6 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/protocol/disk/disk_retention.h"
-#include "nodeagent/pool/disk_reader.h"
-#include "nodeagent/storage/pool_disks.h"
 #include "nodeagent/storage/pool_images.h"
 
 #include <errno.h>
@@ -50,7 +48,7 @@ static int image_describe(struct pool_session *session, const struct pool_image 
     return error == ENOENT ? 0 : error ?: copy_identify(session, copy);
 }
 
-enum status pool_copies_list(struct ceph_pool *pool, const struct digest *after,
+enum status pool_copies_list(const struct storage *storage, const struct digest *after,
                              struct copy_page *ret_page, struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
@@ -58,7 +56,7 @@ enum status pool_copies_list(struct ceph_pool *pool, const struct digest *after,
     size_t next = 0;
     int error;
 
-    TRY(pool_session_begin(pool, &session, ret_refusal));
+    TRY(pool_session_begin(storage->state, &session, ret_refusal));
     error = pool_image_list_read(session, &list);
     ret_page->count = 0;
     for (; error == 0 && next < list.count && ret_page->count < STORED_COPY_PAGE_COUNT; next++) {
@@ -99,10 +97,7 @@ static enum status keys_piece_read(struct pool_session *session, const struct po
     struct pool_object keys;
     const int error = pool_object_get(session, image, POOL_KEYS_SUFFIX, DISK_KEYS_SIZE_MAX, &keys);
 
-    if (piece->offset < keys.content.size) {
-        piece->size = min_u64(keys.content.size - piece->offset, sizeof piece->data);
-        memcpy(piece->data, keys.content.data + piece->offset, piece->size);
-    }
+    copy_piece_take(piece, bytes_view(&keys.content));
     bytes_free(&keys.content);
     return pool_outcome(error == ENOENT ? 0 : error, copy_words, ret_refusal);
 }
@@ -122,53 +117,33 @@ static enum status snapshot_choose(struct pool_session *session, const struct po
         copy_words, ret_refusal);
 }
 
-static enum status data_piece_read(const struct pool_session *session, enum store_file file,
-                                   struct copy_piece *piece)
-{
-    OWN(disk_reader) struct disk_reader *reader = NULL;
-    struct store_extent extent = {.file = file, .offset = piece->offset};
-
-    TRY(disk_reader_of_link(pool_session_link(session), &reader));
-    TRY(disk_reader_next(reader, &extent));
-    if (extent.size > 0) {
-        piece->offset = max_u64(extent.offset, piece->offset);
-        piece->size = min_u64(extent.offset + extent.size - piece->offset, sizeof piece->data);
-        TRY(disk_reader_read(reader, file, piece->offset, piece->data, piece->size));
-    }
-    return STATUS_OK;
-}
-
-enum status pool_copies_read(struct ceph_pool *pool, const struct stored_copy *copy, unsigned file,
-                             uint64_t offset, struct copy_piece *ret_piece,
+enum status pool_copies_read(const struct storage *storage, const struct stored_copy *copy,
+                             unsigned rank, unsigned file, struct copy_piece *piece,
                              struct refusal *ret_refusal)
 {
-    const unsigned rank = file / STORED_COPY_FILE_COUNT, kind = file % STORED_COPY_FILE_COUNT;
     const struct pool_image image = image_of_copy(copy);
     OWN(pool_session) struct pool_session *session = NULL;
+    OWN(disk_reader) struct disk_reader *reader = NULL;
 
-    if (rank > STORED_COPY_SNAPSHOT_MAX || offset > INT64_MAX) {
-        return STATUS_MALFORMED;
-    }
-    ret_piece->offset = offset;
-    ret_piece->size = 0;
-    TRY(pool_session_begin(pool, &session, ret_refusal));
+    TRY(pool_session_begin(storage->state, &session, ret_refusal));
     TRY(listed_find(session, copy, ret_refusal));
-    if (kind == STORED_COPY_KEYS_FILE) {
-        return keys_piece_read(session, &image, ret_piece, ret_refusal);
+    if (file == STORED_COPY_KEYS_FILE) {
+        return keys_piece_read(session, &image, piece, ret_refusal);
     }
     if (rank > 0) {
         TRY(snapshot_choose(session, &image, rank, ret_refusal));
     }
-    return data_piece_read(session, (enum store_file)kind, ret_piece);
+    TRY(disk_reader_of_link(pool_session_link(session), &reader));
+    return copy_piece_read(piece, reader, (enum store_file)file);
 }
 
-enum status pool_copies_discard(struct ceph_pool *pool, const struct stored_copy *copy,
+enum status pool_copies_discard(const struct storage *storage, const struct stored_copy *copy,
                                 struct refusal *ret_refusal)
 {
     const struct pool_image image = image_of_copy(copy);
     OWN(pool_session) struct pool_session *session = NULL;
 
-    TRY(pool_session_begin(pool, &session, ret_refusal));
+    TRY(pool_session_begin(storage->state, &session, ret_refusal));
     TRY(listed_find(session, copy, ret_refusal));
     return pool_outcome(pool_image_keep(session, &image, COPY_AREA_DELETED, 0), copy_words,
                         ret_refusal);
@@ -176,40 +151,34 @@ enum status pool_copies_discard(struct ceph_pool *pool, const struct stored_copy
 
 /* --- all images --- */
 
-void pool_labels_read(struct ceph_pool *pool,
-                      void (*found)(void *argument, struct stored_label *stored), void *argument)
+void pool_copies_find_labels(const struct storage *storage, storage_on_label found, void *argument)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     OWN(pool_image_list) struct pool_image_list list = {0};
 
-    if (pool_session_begin(pool, &session, NULL) != STATUS_OK ||
+    if (pool_session_begin(storage->state, &session, NULL) != STATUS_OK ||
         pool_image_list_read(session, &list) != 0) {
         return;
     }
     for (size_t i = 0; i < list.count; i++) {
-        struct stored_label stored = {.disk = list.images[i].disk};
         struct pool_object file;
 
         if (list.images[i].area == COPY_AREA_LIVE &&
-            pool_object_get(session, &list.images[i], POOL_LABEL_SUFFIX, LABEL_FILE_SIZE_MAX,
+            pool_object_get(session, &list.images[i], POOL_LABEL_SUFFIX, DISK_RECORD_SIZE_MAX,
                             &file) == 0) {
-            stored.written_s = file.changed_s;
-            if (label_file_parse(bytes_view(&file.content), &stored) == STATUS_OK) {
-                found(argument, &stored);
-            }
-            bytes_free(&stored.label);
+            found(argument, &list.images[i].disk, file.changed_s, bytes_view(&file.content));
             bytes_free(&file.content);
         }
     }
 }
 
-struct kept_sweep pool_copies_sweep(struct ceph_pool *pool, time_t now_s)
+struct kept_sweep pool_copies_sweep(const struct storage *storage, time_t now_s, bool is_due)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     OWN(pool_image_list) struct pool_image_list list = {0};
-    struct kept_sweep sweep = {0};
+    struct kept_sweep sweep = {.has_listed = is_due};
 
-    if (pool_session_begin(pool, &session, NULL) != STATUS_OK ||
+    if (!is_due || pool_session_begin(storage->state, &session, NULL) != STATUS_OK ||
         pool_image_list_read(session, &list) != 0) {
         return sweep;
     }

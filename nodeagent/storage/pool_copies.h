@@ -1,25 +1,21 @@
-/* What copy_files.h, label_file.h and kept_disks.h do for all disks of a directory, for those of a
- * Ceph pool. These functions block. */
+/* The operations of storage.h that concern all images of a Ceph pool. */
 #ifndef TCCP_NODEAGENT_POOL_COPIES_H
 #define TCCP_NODEAGENT_POOL_COPIES_H
 
-#include "nodeagent/storage/copy_files.h"
-#include "nodeagent/storage/kept_disks.h"
-#include "nodeagent/storage/label_file.h"
+#include "nodeagent/storage/storage.h"
 
-WARN_UNUSED enum status pool_copies_list(struct ceph_pool *pool, const struct digest *after,
+WARN_UNUSED enum status pool_copies_list(const struct storage *storage, const struct digest *after,
                                          struct copy_page *ret_page, struct refusal *ret_refusal);
-WARN_UNUSED enum status pool_copies_read(struct ceph_pool *pool, const struct stored_copy *copy,
-                                         unsigned file, uint64_t offset,
-                                         struct copy_piece *ret_piece, struct refusal *ret_refusal);
-WARN_UNUSED enum status pool_copies_discard(struct ceph_pool *pool, const struct stored_copy *copy,
+WARN_UNUSED enum status pool_copies_read(const struct storage *storage,
+                                         const struct stored_copy *copy, unsigned rank,
+                                         unsigned file, struct copy_piece *piece,
+                                         struct refusal *ret_refusal);
+WARN_UNUSED enum status pool_copies_discard(const struct storage *storage,
+                                            const struct stored_copy *copy,
                                             struct refusal *ret_refusal);
-
-void pool_labels_read(struct ceph_pool *pool,
-                      void (*found)(void *argument, struct stored_label *stored), void *argument);
-
-/* Erases the deleted disks that have expired. None is erased early for space, because Ceph reports
- * freed space late, and others' pools may have taken it. */
-struct kept_sweep pool_copies_sweep(struct ceph_pool *pool, time_t now_s);
+void pool_copies_find_labels(const struct storage *storage, storage_on_label found, void *argument);
+/* No disk is erased early for space, because Ceph reports freed space late, and others' pools may
+ * have taken it. */
+struct kept_sweep pool_copies_sweep(const struct storage *storage, time_t now_s, bool is_due);
 
 #endif

@@ -1,7 +1,9 @@
 #include "nodeagent/storage/pool_disks.h"
 
-#include "lib/protocol/disk/disk_keys.h"
+#include "lib/base/log.h"
+#include "nodeagent/storage/pool_copies.h"
 #include "nodeagent/storage/pool_images.h"
+#include "nodeagent/storage/pool_import.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -11,9 +13,12 @@ enum { LOCK_ATTEMPT_COUNT = 45, LOCK_RETRY_MS = 1000 };
 
 static const char disk_words[] = "the disk's image";
 static const char snapshot_words[] = "the snapshot";
+static const char *const record_suffixes[DISK_RECORD_COUNT] = {
+    [DISK_RECORD_LABEL] = POOL_LABEL_SUFFIX, [DISK_RECORD_KEYS] = POOL_KEYS_SUFFIX};
 
 static struct pool_image image_of(const struct disk_place *place)
 {
+    ASSERT(!place->is_incoming);
     return (struct pool_image){.disk = place->disk, .area = COPY_AREA_LIVE};
 }
 
@@ -40,15 +45,27 @@ static int import_forget(struct pool_session *session, const struct pool_image *
     return error == ENOENT ? 0 : error;
 }
 
-enum status pool_disk_open(const struct disk_place *place, enum disk_opening opening,
-                           int ret_files[STORE_FILE_COUNT], struct refusal *ret_refusal)
+static int session_pass(struct pool_session *session, struct disk_handle *ret_handle)
+{
+    const int error = pool_session_pass(session, ret_handle->fds);
+
+    ret_handle->kind = error == 0 ? DISK_HANDLE_LINK : DISK_HANDLE_CLOSED;
+    return error;
+}
+
+static enum status pool_disk_open(const struct disk_place *place, uint64_t number,
+                                  enum disk_opening opening, struct disk_handle *ret_handle,
+                                  struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     const struct pool_image image = image_of(place);
     const struct pool_name name = pool_image_name(&image, "");
     int error = 0;
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    if (number != 0) {
+        return STATUS_UNSUPPORTED; /* An RBD snapshot cannot be written. */
+    }
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     if (opening != DISK_FILES_EXISTING) {
         error = pool_session_call(
             session, (struct pool_call){.kind = POOL_REQUEST_CREATE, .name = name.text});
@@ -56,33 +73,34 @@ enum status pool_disk_open(const struct disk_place *place, enum disk_opening ope
     }
     error = error ?: import_forget(session, &image);
     error = error ?: disk_open(session, place, POOL_REQUEST_OPEN, 0);
-    error = error ?: pool_session_pass(session, ret_files);
+    error = error ?: session_pass(session, ret_handle);
     return error == ENOSPC || error == EDQUOT
                ? refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "the Ceph pool is full")
                : pool_outcome(error, disk_words, ret_refusal);
 }
 
-enum status pool_disk_open_snapshot(const struct disk_place *place, uint64_t number,
-                                    int ret_files[STORE_FILE_COUNT], struct refusal *ret_refusal)
+static enum status pool_disk_open_read_only(const struct disk_place *place, uint64_t number,
+                                            struct disk_handle *ret_handle,
+                                            struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     int error;
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     error = disk_open(session, place, POOL_REQUEST_INSPECT, number);
-    return pool_outcome(error ?: pool_session_pass(session, ret_files), snapshot_words,
-                        ret_refusal);
+    return pool_outcome(error ?: session_pass(session, ret_handle), snapshot_words, ret_refusal);
 }
 
 /* --- snapshots --- */
 
-enum status pool_disk_snapshot(const struct disk_place *place, uint64_t number,
-                               struct refusal *ret_refusal)
+static enum status pool_disk_snapshot(const struct disk_place *place, uint64_t number,
+                                      UNUSED struct disk_copying *copying,
+                                      struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     int error;
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     error = disk_open(session, place, POOL_REQUEST_INSPECT, number);
     if (error == ENOENT) {
         error = disk_open(session, place, POOL_REQUEST_OPEN, 0);
@@ -126,8 +144,8 @@ static int lock_await(struct pool_session *session, const struct disk_copying *c
 
 /* The coordinator names the snapshot until the disk has opened, so an interrupted rollback is
  * repeated. */
-enum status pool_disk_restore(const struct disk_place *place, uint64_t number,
-                              struct disk_copying *copying, struct refusal *ret_refusal)
+static enum status pool_disk_restore(const struct disk_place *place, uint64_t number,
+                                     struct disk_copying *copying, struct refusal *ret_refusal)
 {
     static const struct pool_progress none = {0};
     struct restore_watch watch = {.copying = copying};
@@ -135,7 +153,7 @@ enum status pool_disk_restore(const struct disk_place *place, uint64_t number,
     uint64_t size;
     int error;
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     watch.session = session;
     pool_session_set_interest(session, restore_lasts, &watch);
     error = disk_open(session, place, POOL_REQUEST_INSPECT, number);
@@ -156,15 +174,16 @@ enum status pool_disk_restore(const struct disk_place *place, uint64_t number,
 }
 
 /* If a VM has the disk, librbd passes the removal on to that VM's tccp-rbd. */
-enum status pool_disk_tidy(const struct disk_place *place, uint64_t bound,
-                           const struct disk_order *kept, struct refusal *ret_refusal)
+static enum status pool_disk_remove_snapshots(const struct disk_place *place, uint64_t bound,
+                                              const struct disk_order *kept,
+                                              struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     struct pool_snapshots snapshots = {.count = 0};
     bool is_open = false;
     int error;
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     error = disk_open(session, place, POOL_REQUEST_INSPECT, 0);
     error = error ?: pool_image_snapshots(session, &snapshots);
     for (unsigned i = 0; i < snapshots.count && error == 0; i++) {
@@ -182,8 +201,8 @@ enum status pool_disk_tidy(const struct disk_place *place, uint64_t bound,
 
 /* --- the end of a disk --- */
 
-enum status pool_disk_survey(const struct disk_place *place, struct stored_survey *ret_survey,
-                             struct refusal *ret_refusal)
+static enum status pool_disk_survey(const struct disk_place *place,
+                                    struct stored_survey *ret_survey, struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     const struct pool_image image = image_of(place);
@@ -192,13 +211,14 @@ enum status pool_disk_survey(const struct disk_place *place, struct stored_surve
     int error;
 
     *ret_survey = (struct stored_survey){.has_data = false};
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     error = disk_open(session, place, POOL_REQUEST_INSPECT, 0);
+    ret_survey->exists = error == 0;
     error = error ?: pool_image_snapshots(session, &snapshots);
     error = error ?: numbered_call(session, POOL_REQUEST_MEASURE, 0);
     ret_survey->has_data = error == 0 && (snapshots.count > 0 || pool_session_value(session, 0));
     for (unsigned i = 0; i < snapshots.count; i++) {
-        stored_survey_add_snapshot(ret_survey, snapshots.numbers[i]);
+        stored_survey_add(ret_survey, snapshots.numbers[i]);
     }
     error = error ?: pool_object_get(session, &image, POOL_KEYS_SUFFIX, DISK_KEYS_SIZE_MAX, &keys);
     stored_survey_add_keys(ret_survey, bytes_view(&keys.content));
@@ -206,12 +226,12 @@ enum status pool_disk_survey(const struct disk_place *place, struct stored_surve
     return pool_outcome(error == ENOENT ? 0 : error, disk_words, ret_refusal);
 }
 
-enum status pool_disk_erase(const struct disk_place *place, struct refusal *ret_refusal)
+static enum status pool_disk_erase(const struct disk_place *place, struct refusal *ret_refusal)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     const struct pool_image image = image_of(place);
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     return pool_outcome(pool_image_erase(session, &image), disk_words, ret_refusal);
 }
 
@@ -221,31 +241,35 @@ static enum status keep_in(const struct disk_place *place, enum copy_area area, 
     OWN(pool_session) struct pool_session *session = NULL;
     const struct pool_image image = image_of(place);
 
-    TRY(pool_session_begin(place->pool, &session, ret_refusal));
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
     return pool_outcome(pool_image_keep(session, &image, area, snapshot), disk_words, ret_refusal);
 }
 
-enum status pool_disk_keep(const struct disk_place *place, enum kept_reason reason,
-                           struct refusal *ret_refusal)
+static enum status pool_disk_keep(const struct disk_place *place, enum kept_reason reason,
+                                  struct refusal *ret_refusal)
 {
     return keep_in(place, reason == KEPT_DELETED ? COPY_AREA_DELETED : COPY_AREA_SET_ASIDE, 0,
                    ret_refusal);
 }
 
-enum status pool_disk_keep_snapshot(const struct disk_place *place, uint64_t number,
-                                    struct refusal *ret_refusal)
+static enum status pool_disk_keep_snapshot(const struct disk_place *place, uint64_t number,
+                                           struct refusal *ret_refusal)
 {
     return keep_in(place, COPY_AREA_SET_ASIDE, number, ret_refusal);
 }
 
-enum status pool_disk_put(const struct disk_place *place, const char *suffix, struct view content)
+/* --- records --- */
+
+static enum status pool_disk_write_record(const struct disk_place *place, enum disk_record record,
+                                          struct view content)
 {
+    const char *suffix = record_suffixes[record];
     OWN(pool_session) struct pool_session *session = NULL;
     const struct pool_image image = image_of(place);
     const struct pool_name name = pool_image_name(&image, suffix);
     int error;
 
-    if (pool_session_begin(place->pool, &session, NULL) != STATUS_OK) {
+    if (pool_session_begin(place->storage->state, &session, NULL) != STATUS_OK) {
         return STATUS_IO;
     }
     error = disk_open(session, place, POOL_REQUEST_INSPECT, 0);
@@ -256,4 +280,67 @@ enum status pool_disk_put(const struct disk_place *place, const char *suffix, st
                                 (struct pool_call){.kind = POOL_REQUEST_DELETE, .name = name.text});
     }
     return error == 0 ? STATUS_OK : error == ENOENT ? STATUS_NOT_FOUND : STATUS_IO;
+}
+
+static enum status pool_disk_read_record(const struct disk_place *place, enum disk_record record,
+                                         struct bytes *ret_content, struct refusal *ret_refusal)
+{
+    OWN(pool_session) struct pool_session *session = NULL;
+    const struct pool_image image = image_of(place);
+    struct pool_object object;
+    int error;
+
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
+    error =
+        pool_object_get(session, &image, record_suffixes[record], DISK_RECORD_SIZE_MAX, &object);
+    *ret_content = object.content;
+    return pool_outcome(error == ENOENT ? 0 : error, disk_words, ret_refusal);
+}
+
+/* --- the pool itself --- */
+
+static enum status pool_check(const struct storage *storage, UNUSED const struct known_file *known,
+                              UNUSED size_t known_count, struct directory_space *ret_space,
+                              struct refusal *ret_refusal)
+{
+    return ceph_pool_check(storage->state, ret_space, ret_refusal);
+}
+
+static void pool_log_check(const struct storage *storage, UNUSED enum storage_role role,
+                           const char *event, const char *problem)
+{
+    if (problem) {
+        log_event(LOG_WARNING, event, "key=ceph-pool pool=%s detail=\"%s\"", storage->name,
+                  problem);
+    } else {
+        log_event(LOG_NOTICE, event, "key=ceph-pool pool=%s", storage->name);
+    }
+}
+
+static const struct storage_driver pool_driver = {
+    .cuts_snapshots = true,
+    .open = pool_disk_open,
+    .open_read_only = pool_disk_open_read_only,
+    .snapshot = pool_disk_snapshot,
+    .restore = pool_disk_restore,
+    .write_record = pool_disk_write_record,
+    .read_record = pool_disk_read_record,
+    .import = pool_import,
+    .survey = pool_disk_survey,
+    .remove_snapshots = pool_disk_remove_snapshots,
+    .erase = pool_disk_erase,
+    .keep = pool_disk_keep,
+    .keep_snapshot = pool_disk_keep_snapshot,
+    .list = pool_copies_list,
+    .read_copy = pool_copies_read,
+    .discard_copy = pool_copies_discard,
+    .find_labels = pool_copies_find_labels,
+    .sweep = pool_copies_sweep,
+    .check = pool_check,
+    .log_check = pool_log_check,
+};
+
+struct storage storage_of_pool(struct ceph_pool *pool)
+{
+    return (struct storage){.driver = &pool_driver, .name = ceph_pool_name(pool), .state = pool};
 }

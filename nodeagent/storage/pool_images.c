@@ -1,7 +1,5 @@
 #include "nodeagent/storage/pool_images.h"
 
-#include "nodeagent/storage/pool_disks.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

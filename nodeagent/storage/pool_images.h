@@ -7,6 +7,12 @@
 
 #include <time.h>
 
+/* The objects that belong to an image. */
+#define POOL_LABEL_SUFFIX ".label"
+#define POOL_KEYS_SUFFIX ".keys"
+#define POOL_KEPT_SUFFIX ".kept"     /* an empty object, whose time says since when */
+#define POOL_IMPORT_SUFFIX ".import" /* see pool_import.h */
+
 /* `kind` is POOL_REQUEST_OPEN or POOL_REQUEST_INSPECT, and `snapshot` is 0 for the image itself. */
 int pool_image_open(struct pool_session *session, enum pool_request_kind kind,
                     const struct pool_image *image, uint64_t snapshot);

@@ -1,39 +1,34 @@
 #include "nodeagent/storage/pool_import.h"
 
-#include "lib/base/arithmetic.h"
-#include "lib/base/descriptor.h"
-#include "nodeagent/pool/disk_reader.h"
-#include "nodeagent/storage/pool_disks.h"
 #include "nodeagent/storage/pool_images.h"
 
+#include <errno.h>
 #include <string.h>
 
 static const char image_words[] = "the disk's new image";
 
-/* One snapshot's files, or the disk's own. */
-struct local_version {
-    int fds[STORE_FILE_COUNT];
-    struct disk_reader *reader; /* NULL: they are not open */
-};
+_Static_assert((int)COPY_WRITE_SIZE_MAX <= (int)POOL_CALL_SIZE, "a write is one request");
 
 struct disk_import {
     struct pool_session *session;
     struct pool_image image;
     struct disk_copying *copying;
     struct refusal *refusal;
-    struct local_version versions[DISK_SNAPSHOT_COUNT_MAX + 1]; /* the oldest first */
+    struct disk_handle versions[DISK_SNAPSHOT_COUNT_MAX + 1]; /* the snapshots, then the disk */
     unsigned version_count;
-    struct bytes new_data, old_data;
+    /* While a version is written, the copy loop reads it or the one before. This reads the other,
+     * and is NULL for the first version, which is compared with zeroes. */
+    struct disk_reader *other;
+    bool is_other_newer;
+    struct bytes other_data;
 };
 
 static void disk_import_free(struct disk_import *import)
 {
     for (unsigned i = 0; i < import->version_count; i++) {
-        disk_reader_free(import->versions[i].reader);
-        fd_close_all(import->versions[i].fds, STORE_FILE_COUNT);
+        disk_handle_close(&import->versions[i]);
     }
-    bytes_free(&import->new_data);
-    bytes_free(&import->old_data);
+    bytes_free(&import->other_data);
     pool_session_cleanup(&import->session);
 }
 DEFINE_OWN_VALUE(disk_import, disk_import_free)
@@ -46,70 +41,61 @@ static enum status step_outcome(const struct disk_import *import, int error)
 static enum status version_open(struct disk_import *import, const struct disk_place *local,
                                 uint64_t number, enum disk_opening opening)
 {
-    struct local_version *version = &import->versions[import->version_count];
-    struct stat info;
+    struct disk_handle *version = &import->versions[import->version_count];
 
-    TRY(disk_folder_open(local, number, opening, version->fds, import->refusal));
+    TRY(disk_driver(local)->open(local, number, opening, version, import->refusal));
     import->version_count++;
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        if (fstat(version->fds[i], &info) == 0) {
-            atomic_fetch_add(&import->copying->size, (uint64_t)info.st_blocks * S_BLKSIZE);
-        }
-    }
-    return disk_reader_new(version->fds, &version->reader);
+    atomic_fetch_add(&import->copying->size, disk_handle_used_size(version));
+    return STATUS_OK;
 }
 
 /* --- the data --- */
 
 /* Writes only what differs from the version before, so snapshots share their data in the pool. */
-static enum status piece_update(struct disk_import *import, unsigned index, enum store_file file,
-                                uint64_t offset, size_t size)
+static enum status difference_write(void *argument, enum store_file file, uint64_t offset,
+                                    struct view data)
 {
-    const struct view data = {import->new_data.data, size};
+    struct disk_import *import = argument;
+    const struct view other = {import->other_data.data, data.size};
 
-    if (atomic_load(import->copying->is_cancelled)) {
-        return STATUS_CLOSED;
-    }
-    TRY(disk_reader_read(import->versions[index].reader, file, offset, import->new_data.data,
-                         size));
-    if (index == 0) {
-        memset(import->old_data.data, 0, size);
+    if (import->other) {
+        TRY(disk_reader_read(import->other, file, offset, import->other_data.data, data.size));
     } else {
-        TRY(disk_reader_read(import->versions[index - 1].reader, file, offset,
-                             import->old_data.data, size));
+        memset(import->other_data.data, 0, data.size);
     }
-    return memcmp(data.data, import->old_data.data, size) == 0
-               ? STATUS_OK
-               : step_outcome(import, pool_link_write(pool_session_link(import->session), file,
-                                                      offset, data));
+    if (memcmp(data.data, other.data, data.size) == 0) {
+        return STATUS_OK;
+    }
+    return step_outcome(import, pool_link_write(pool_session_link(import->session), file, offset,
+                                                import->is_other_newer ? other : data));
 }
 
-/* Updates the image to version `index` wherever version `guide` has data. */
-static enum status extents_update(struct disk_import *import, unsigned index, unsigned guide,
-                                  enum store_file file)
+static enum status version_write(struct disk_import *import, unsigned index)
 {
-    struct store_extent extent = {.file = file};
+    const struct copy_sink sink = {.argument = import, .write = difference_write};
+    OWN(disk_reader) struct disk_reader *older = NULL, *newer = NULL;
 
-    do {
-        TRY(disk_reader_next(import->versions[guide].reader, &extent));
-        for (uint64_t done = 0; done < extent.size; done += POOL_CALL_SIZE) {
-            const size_t size = min_u64(extent.size - done, POOL_CALL_SIZE);
-
-            TRY(piece_update(import, index, file, extent.offset + done, size));
-            atomic_fetch_add(&import->copying->copied_size, guide == index ? size : 0);
-        }
-    } while (extent.size > 0);
-    return STATUS_OK;
+    if (index > 0) {
+        TRY(disk_reader_new(&import->versions[index - 1], &older));
+    }
+    import->other = older;
+    import->is_other_newer = false;
+    TRY(copy_loop_run(&import->versions[index], &sink, import->copying));
+    if (index == 0) {
+        return STATUS_OK;
+    }
+    /* This pass clears what has become a hole, and does not count as progress. */
+    TRY(disk_reader_new(&import->versions[index], &newer));
+    import->other = newer;
+    import->is_other_newer = true;
+    return copy_loop_run(&import->versions[index - 1], &sink,
+                         &(struct disk_copying){.is_cancelled = import->copying->is_cancelled});
 }
 
 static enum status versions_write(struct disk_import *import, const struct disk_order *order)
 {
     for (unsigned index = 0; index < import->version_count; index++) {
-        for (unsigned file = 0; file < STORE_FILE_COUNT; file++) {
-            TRY(extents_update(import, index, index, (enum store_file)file));
-            TRY(index > 0 ? extents_update(import, index, index - 1, (enum store_file)file)
-                          : STATUS_OK);
-        }
+        TRY(version_write(import, index));
         if (index < order->snapshot_count) {
             TRY(step_outcome(
                 import, pool_session_call(import->session,
@@ -123,17 +109,14 @@ static enum status versions_write(struct disk_import *import, const struct disk_
 /* A disk that was never opened has no keys. */
 static enum status keys_import(const struct disk_import *import, const struct disk_place *local)
 {
-    OWN(fd) int all = -1, own = -1, fd = -1;
-    uint8_t keys[DISK_KEYS_SIZE_MAX];
-    ssize_t size;
+    OWN(bytes) struct bytes keys = {0};
 
-    TRY(disk_folder_find(local, &all, &own, import->refusal));
-    fd = fd_open_regular(own, DISK_KEYS_FILE, O_RDONLY | O_NOFOLLOW);
-    size = fd < 0 ? 0 : fd_read_all(fd, keys, sizeof keys);
-    return size <= 0 ? STATUS_OK
-                     : step_outcome(import, pool_object_put(import->session, &import->image,
-                                                            POOL_KEYS_SUFFIX,
-                                                            (struct view){keys, (size_t)size}));
+    TRY(disk_driver(local)->read_record(local, DISK_RECORD_KEYS, &keys, import->refusal));
+    if (keys.size == 0) {
+        return STATUS_OK;
+    }
+    return step_outcome(import, pool_object_put(import->session, &import->image, POOL_KEYS_SUFFIX,
+                                                bytes_view(&keys)));
 }
 
 /* --- the image --- */
@@ -166,9 +149,9 @@ static enum status image_fill(struct disk_import *import, const struct disk_plac
         error ?: pool_object_put(import->session, &import->image, POOL_IMPORT_SUFFIX, done_mark));
 }
 
-enum status pool_import(const struct disk_place *local, const struct disk_order *order,
-                        struct ceph_pool *pool, uint64_t move_number, struct disk_copying *copying,
-                        struct refusal *ret_refusal)
+enum status pool_import(const struct storage *storage, const struct disk_place *local,
+                        const struct disk_order *order, uint64_t move_number,
+                        struct disk_copying *copying, struct refusal *ret_refusal)
 {
     OWN(disk_import)
     struct disk_import import = {
@@ -184,9 +167,8 @@ enum status pool_import(const struct disk_place *local, const struct disk_order 
     }
     TRY(version_open(&import, local, 0,
                      order->state.sequence == 0 ? DISK_FILES_ANY : DISK_FILES_EXISTING));
-    TRY(bytes_new(POOL_CALL_SIZE, &import.new_data));
-    TRY(bytes_new(POOL_CALL_SIZE, &import.old_data));
-    TRY(pool_session_begin(pool, &import.session, ret_refusal));
+    TRY(bytes_new(COPY_WRITE_SIZE_MAX, &import.other_data));
+    TRY(pool_session_begin(storage->state, &import.session, ret_refusal));
     error =
         pool_object_get(import.session, &import.image, POOL_IMPORT_SUFFIX, done_mark.size, &mark);
     is_done = view_equal(bytes_view(&mark.content), done_mark);

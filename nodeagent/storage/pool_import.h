@@ -1,5 +1,5 @@
 /*
- * Copies a local disk that nobody writes, with its snapshots, into a Ceph pool. Blocks.
+ * The pool driver's `import` (storage.h).
  *
  * Invariants:
  * - The local files are only read.
@@ -12,13 +12,10 @@
 #ifndef TCCP_NODEAGENT_POOL_IMPORT_H
 #define TCCP_NODEAGENT_POOL_IMPORT_H
 
-#include "nodeagent/storage/disk_folder.h"
+#include "nodeagent/storage/storage.h"
 
-/* Does nothing if this move's copy is complete. STATUS_CLOSED: cancelled. STATUS_BUSY: try again.
- * STATUS_FULL, STATUS_IO.
- * Refusals: DISK_MISSING, STORAGE_UNAVAILABLE. */
-WARN_UNUSED enum status pool_import(const struct disk_place *local, const struct disk_order *order,
-                                    struct ceph_pool *pool, uint64_t move_number,
+WARN_UNUSED enum status pool_import(const struct storage *storage, const struct disk_place *local,
+                                    const struct disk_order *order, uint64_t move_number,
                                     struct disk_copying *copying, struct refusal *ret_refusal);
 
 #endif

@@ -88,7 +88,7 @@ enum status storage_mark(const char *marked_path)
     return place_open(marked_path, &place) && mark_make(&place) ? STATUS_OK : STATUS_IO;
 }
 
-/* The names are those of disk_folder.h and image_overlay.h. */
+/* The names are those of disk_directory.h and image_overlay.h. */
 static bool holds(const struct place *place, const struct known_file *known)
 {
     char name[HEX_SIZE(SHA256_SIZE) + sizeof ".18446744073709551615"];

@@ -1,15 +1,12 @@
 #include "nodeagent/storage/storage_watch.h"
 
-#include "lib/base/descriptor.h"
-#include "lib/base/log.h"
+#include "lib/base/arithmetic.h"
 #include "lib/daemon/file.h"
 #include "lib/daemon/worker.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/pool/ceph_pool.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define EXPORTS_MARKED_NAME "exports-marked"
@@ -52,35 +49,27 @@ static bool needs_mark(const struct watched *watched)
            (watched->role != STORAGE_EXPORTS || watched->watch->exports_need_mark);
 }
 
-static struct ceph_pool *pool_of(const struct watched *watched)
+static const struct storage *storage_of(const struct watched *watched)
 {
-    return watched->role == STORAGE_SHARED ? watched->watch->config.pool : NULL;
+    return &watched->watch->config.storages[watched->role];
 }
 
 static void condition_set(struct watched *watched, enum condition condition, const char *why)
 {
     struct storage_watch *watch = watched->watch;
-    const char *key = storage_role_key(watched->role);
-    const char *path = watch->config.directories[watched->role].path;
+    const struct storage *storage = storage_of(watched);
     const uint32_t before = storage_watch_unmarked(watch);
 
     if (watched->condition == condition) {
         return;
     }
     watched->condition = condition;
-    if (pool_of(watched) && condition == CONDITION_MARKED) {
-        log_event(LOG_NOTICE, "storage-available", "key=ceph-pool pool=%s",
-                  ceph_pool_name(pool_of(watched)));
-    } else if (pool_of(watched)) {
-        log_event(LOG_WARNING, "storage-unavailable", "key=ceph-pool pool=%s detail=\"%s\"",
-                  ceph_pool_name(pool_of(watched)), why);
-    } else if (condition == CONDITION_MARKED) {
-        log_event(LOG_NOTICE, "storage-available", "key=%s directory=\"%s\"", key, path);
+    if (condition == CONDITION_MARKED) {
+        storage->driver->log_check(storage, watched->role, "storage-available", NULL);
     } else {
-        log_event(LOG_WARNING, needs_mark(watched) ? "storage-unavailable" : "storage-unguarded",
-                  "key=%s directory=\"%s\" detail=\"%s\" hint=\"mount it; only if it is mounted "
-                  "and new, run `nodeagent --mark-storage %s`\"",
-                  key, path, why, path);
+        storage->driver->log_check(
+            storage, watched->role,
+            needs_mark(watched) ? "storage-unavailable" : "storage-unguarded", why);
     }
     if (condition == CONDITION_MARKED && !needs_mark(watched)) {
         watch->exports_need_mark = true;
@@ -92,36 +81,14 @@ static void condition_set(struct watched *watched, enum condition condition, con
     }
 }
 
-/* As in the percentage that df shows, reserved blocks do not count towards the size. */
-static struct directory_space space_measure(const char *path)
-{
-    struct statvfs system;
-
-    if (statvfs(path, &system) != 0) {
-        return (struct directory_space){0};
-    }
-    return (struct directory_space){
-        .size = (uint64_t)(system.f_blocks - system.f_bfree + system.f_bavail) * system.f_frsize,
-        .free = (uint64_t)system.f_bavail * system.f_frsize};
-}
-
 static void check_work(void *argument)
 {
     struct watched *watched = argument;
-    const char *path = watched->watch->config.directories[watched->role].marked_path;
-    OWN(fd) int fd = -1;
+    const struct storage *storage = storage_of(watched);
 
-    if (pool_of(watched)) {
-        watched->status = ceph_pool_check(pool_of(watched), &watched->measured, &watched->refusal);
-        return;
-    }
-    watched->status = storage_open(path, "it", NULL, &fd, &watched->refusal);
-    for (size_t i = 0;
-         watched->status != STATUS_OK && i < watched->known.count && i < KNOWN_COUNT_MAX; i++) {
-        watched->status =
-            storage_open(path, "it", &watched->known.files[i], &fd, &watched->refusal);
-    }
-    watched->measured = space_measure(watched->watch->config.directories[watched->role].path);
+    watched->status = storage->driver->check(storage, watched->known.files,
+                                             min_u64(watched->known.count, KNOWN_COUNT_MAX),
+                                             &watched->measured, &watched->refusal);
 }
 
 static void check_done(void *argument)
@@ -181,7 +148,7 @@ enum status storage_watch_open(const struct storage_watch_config *config,
     TRY(timer_new(config->loop, on_timer, watch, &watch->timer));
     for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
         watch->watched[role] = (struct watched){.watch = watch, .role = role};
-        if (config->directories[role].path || pool_of(&watch->watched[role])) {
+        if (config->storages[role].driver) {
             TRY(worker_open(config->loop, 1, 1, &watch->watched[role].worker));
         }
     }
@@ -240,7 +207,7 @@ void storage_watch_expect(struct storage_watch *watch, const struct known_file *
 
 const char *storage_watch_export_path(const struct storage_watch *watch)
 {
-    const struct storage_directory *exports = &watch->config.directories[STORAGE_EXPORTS];
+    const struct storage *exports = &watch->config.storages[STORAGE_EXPORTS];
 
-    return watch->exports_need_mark ? exports->marked_path : exports->path;
+    return watch->exports_need_mark ? exports->path : exports->name;
 }

@@ -10,20 +10,17 @@
 #ifndef TCCP_NODEAGENT_STORAGE_WATCH_H
 #define TCCP_NODEAGENT_STORAGE_WATCH_H
 
-#include "lib/protocol/disk/storage_space.h"
-#include "nodeagent/storage/storage_mark.h"
+#include "nodeagent/storage/storage.h"
 
 struct uv_loop_s;
-struct ceph_pool;
 struct storage_watch;
 
 struct storage_watch_config {
     struct uv_loop_s *loop;
-    const struct storage_directory *directories; /* one for each role; they outlive the watch */
+    const struct storage *storages; /* one for each role; they outlive the watch */
     const char *state_directory;
     void (*on_change)(void *argument); /* of storage_watch_unmarked() */
     void *argument;
-    struct ceph_pool *pool; /* in the place of the shared directory; may be NULL */
 };
 
 WARN_UNUSED enum status storage_watch_open(const struct storage_watch_config *config,

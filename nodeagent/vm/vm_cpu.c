@@ -37,8 +37,8 @@ void vms_cpu_open(struct vms *vms)
 void vms_cpu_poll(struct vms *vms)
 {
     /* A node that can get no guests from others is spared the probe until its first resume. */
-    const bool is_needed = vms->config.tests_qemu || vms->port || vms->config.shared_folder ||
-                           vms->config.pool || cpu_probe_result(vms->cpu_probe).size > 0;
+    const bool is_needed = vms->config.tests_qemu || vms->port || vms->config.shared_storage ||
+                           cpu_probe_result(vms->cpu_probe).size > 0;
 
     if (is_needed && vms->is_listed && !vms->is_shutting_down) {
         cpu_probe_poll(vms->cpu_probe);

@@ -669,10 +669,9 @@ static enum status disks_open(struct vms *vms)
         .loop = config->loop,
         .uplink = &vms->uplink,
         .worker = vms->worker,
-        .disk_folder = config->disk_folder,
-        .shared_folder = config->shared_folder,
+        .local_storage = config->local_storage,
+        .shared_storage = config->shared_storage,
         .storage_name = config->storage_name,
-        .pool = config->pool,
         .export_folder = config->export_folder,
         .storage = config->storage,
         .download = &config->images.download,
@@ -726,9 +725,9 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
         &vms->consoles));
     TRY(disks_open(vms));
     TRY(port_open(vms, ret_error));
-    vms->transfers = disk_transfers_new(
-        &(struct disk_transfers_config){config->loop, &vms->uplink, vms->disks, config->disk_folder,
-                                        vms->port, config->migration_address});
+    vms->transfers = disk_transfers_new(&(struct disk_transfers_config){
+        config->loop, &vms->uplink, vms->disks, config->local_storage, vms->port,
+        config->migration_address});
     TRY(launcher_open(vms, ret_error));
     if (config->launcher_fd >= 0 && config->must_keep_memory && !host_memory_stays_here(why)) {
         /* For the operator, before a customer hears of it. */

@@ -38,15 +38,14 @@ struct vms_config {
     /* Where the disks of VMs lie that may migrate, shared with other nodes, and where this node
      * takes migrations (host:port). NULL: none. They outlive the vms. */
     const char *shared_folder, *migration_address;
-    /* Disks that last: the folder of local ones, how many bytes they may take (0: they are not
-     * counted), and the shared folder's name. Likewise. */
-    const char *disk_folder;
+    /* Where persistent disks lie, how many bytes the local ones may take (0: they are not counted),
+     * and the shared storage's name. Likewise. */
+    const struct storage *local_storage, *shared_storage;
     uint64_t disk_space;
     const char *storage_name;
-    struct ceph_pool *pool;    /* in the place of shared_folder for persistent disks; may be NULL */
     const char *export_folder; /* for copies of snapshots; NULL: none. Likewise. */
-    /* shared_folder and disk_folder are marked paths if they need a mark (storage_mark.h). The
-     * watch outlives the vms, and may be NULL only without an export_folder. */
+    /* shared_folder is a marked path if it needs a mark (storage_mark.h). The watch outlives the
+     * vms, and may be NULL only without an export_folder. */
     struct storage_watch *storage;
     const struct drive_watch *drives;
     bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */

@@ -208,10 +208,10 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
         networks[host.n_networks] = resources.networks[host.n_networks];
     }
     host.networks = networks;
-    if (vms->config.shared_folder || vms->config.pool) {
+    if (vms->config.shared_storage) {
         host.storage = protobuf_string(vms->config.storage_name);
     }
-    host.has_pool = vms->config.pool != NULL;
+    host.has_pool = vms->config.shared_storage && vms->config.shared_storage->driver->import;
     host.disk_space = vms->config.disk_space;
     host.unmarked = storage_watch_unmarked(vms->config.storage);
     host.drive = drive_watch_condition(vms->config.drives);

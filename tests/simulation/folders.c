@@ -1,6 +1,6 @@
 /*
  * The folders in which disks and their snapshots lie: one on each host, and the shared one. What an
- * agent does there is played after nodeagent/storage/disk_folder.h. That nothing is removed which
+ * agent does there is played after nodeagent/storage/storage.h. That nothing is removed which
  * is needed, and at last everything that is not, is noticed here.
  */
 #include "tests/simulation/world.h"

@@ -12,7 +12,7 @@ static bool is_active(const struct disk_copier *copier)
 
 static void let_go(struct disk_copier *copier)
 {
-    copier->pool_snapshot = 0;
+    copier->cut_number = 0;
     copier->is_cutting = false;
     if (copier->mirror) {
         disk_mirror_free(TAKE(copier->mirror));
@@ -189,36 +189,34 @@ static enum status copy_step(struct disk_copier *copier)
 
 enum status disk_copier_mark(struct disk_copier *copier, uint64_t number)
 {
-    if (!copier->cargo.own->pool || number == 0) {
+    if (!disk_files_can_cut(copier->cargo.own) || number == 0) {
         return STATUS_MALFORMED;
     }
     if (is_active(copier)) {
         return STATUS_BUSY;
     }
-    copier->pool_snapshot = number;
+    copier->cut_number = number;
     copier->copy = (struct disk_copy){.state = DISK_COPY_IN_STEP};
     return STATUS_OK;
 }
 
 bool disk_copier_may_cut(const struct disk_copier *copier)
 {
-    return (copier->mirror || copier->pool_snapshot != 0) &&
-           copier->copy.state == DISK_COPY_IN_STEP;
+    return (copier->mirror || copier->cut_number != 0) && copier->copy.state == DISK_COPY_IN_STEP;
 }
 
 void disk_copier_cut_begin(struct disk_copier *copier)
 {
-    if (copier->pool_snapshot != 0) {
+    if (copier->cut_number != 0) {
         copier->is_cutting = true;
-        outcome_keep(copier,
-                     disk_pool_snapshot_begin(copier->cargo.own->pool, copier->pool_snapshot));
+        outcome_keep(copier, disk_files_cut_begin(copier->cargo.own, copier->cut_number));
     }
 }
 
 enum status disk_copier_cut_end(struct disk_copier *copier)
 {
     if (copier->is_cutting) {
-        outcome_keep(copier, disk_pool_snapshot_end(copier->cargo.own->pool));
+        outcome_keep(copier, disk_files_cut_end(copier->cargo.own));
     } else if (copier->mirror) {
         outcome_keep(copier, disk_files_settle(&copier->target));
     }

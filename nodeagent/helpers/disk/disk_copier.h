@@ -17,8 +17,8 @@ struct disk_copier {
     struct disk_mirror *mirror; /* NULL: nothing is copied to `target` */
     struct disk_files target;
 
-    uint64_t pool_snapshot; /* the number of an RBD snapshot that waits for the cut; 0: none */
-    bool is_cutting;        /* The pool is making that snapshot. */
+    uint64_t cut_number; /* of a snapshot that the storage itself is to cut; 0: none */
+    bool is_cutting;     /* The storage is making that snapshot. */
 
     struct disk_channel *channel; /* NULL: the disk does not move */
     struct disk_sender *sender;   /* NULL, with a channel: the receiver has it */
@@ -38,7 +38,7 @@ WARN_UNUSED enum status disk_copier_send(struct disk_copier *copier, int fd, str
 WARN_UNUSED enum status disk_copier_receive(struct disk_copier *copier, int fd, struct view key,
                                             uint64_t limit);
 
-/* For files in a pool. This copy is in step at once, and its cut makes an RBD snapshot. */
+/* For storage that cuts snapshots itself. This copy is in step at once. */
 WARN_UNUSED enum status disk_copier_mark(struct disk_copier *copier, uint64_t number);
 
 bool disk_copier_may_cut(const struct disk_copier *copier);

@@ -3,14 +3,12 @@
 #include "lib/base/descriptor.h"
 #include "nodeagent/helpers/disk/disk_aio.h"
 #include "nodeagent/helpers/disk/disk_clock.h"
-#include "nodeagent/pool/pool_link.h"
+#include "nodeagent/storage/disk_handle.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -222,7 +220,7 @@ struct store_files disk_files_take(struct disk_files *files, const int fds[STORE
 
 enum status disk_files_connect(struct disk_files *files)
 {
-    if (pool_link_is_passed(files->fds)) {
+    if (disk_handle_received(files->fds).kind == DISK_HANDLE_LINK) {
         TRY(disk_pool_new(files->fds, &files->pool));
         files->queue = disk_pool_queue(files->pool);
         files->is_direct = true;
@@ -284,6 +282,38 @@ void disk_files_close(struct disk_files *files)
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         fd_close(&files->fds[i]);
     }
+}
+
+/* --- what only some storage has --- */
+
+bool disk_files_are_lost(const struct disk_files *files)
+{
+    return files->pool && disk_pool_is_lost(files->pool);
+}
+
+int disk_files_lifeline(const struct disk_files *files)
+{
+    return files->pool ? files->fds[0] : -1;
+}
+
+const char *disk_files_problem(const struct disk_files *files)
+{
+    return files->pool ? disk_pool_problem(files->pool) : NULL;
+}
+
+bool disk_files_can_cut(const struct disk_files *files)
+{
+    return files->pool != NULL;
+}
+
+enum status disk_files_cut_begin(struct disk_files *files, uint64_t number)
+{
+    return disk_pool_snapshot_begin(files->pool, number);
+}
+
+enum status disk_files_cut_end(struct disk_files *files)
+{
+    return disk_pool_snapshot_end(files->pool);
 }
 
 /* --- for copies --- */
@@ -355,15 +385,7 @@ enum status disk_files_next_data(struct disk_files *files, enum store_file file,
 
 uint64_t disk_files_used_size(const struct disk_files *files)
 {
-    uint64_t size = 0;
+    const struct disk_handle handle = disk_handle_received(files->fds);
 
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        struct stat info;
-
-        /* The library's fstat() makes a call that takes paths too, which the filter forbids. */
-        if (syscall(SYS_fstat, files->fds[i], &info) == 0) {
-            size += (uint64_t)info.st_blocks * S_BLKSIZE;
-        }
-    }
-    return size;
+    return disk_handle_used_size(&handle);
 }

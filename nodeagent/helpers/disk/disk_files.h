@@ -2,7 +2,7 @@
  * A store's files, by descriptors, and past the page cache where the file system allows it: the
  * cache forgets pages whose writing failed, and on a shared folder it would write those of a fenced
  * store when another node has the disk. The descriptors may also be a link to a Ceph pool, whose
- * files disk_pool.h then serves.
+ * files disk_pool.h then serves. No other part of the engine tells the two apart.
  */
 #ifndef TCCP_NODEAGENT_DISK_FILES_H
 #define TCCP_NODEAGENT_DISK_FILES_H
@@ -50,6 +50,19 @@ void disk_files_submit(struct disk_files *files);
 /* Frees all but the descriptors. */
 void disk_files_disconnect(struct disk_files *files);
 void disk_files_close(struct disk_files *files);
+
+/* --- what only some storage has --- */
+
+/* Whether nothing can be read or written any more. */
+bool disk_files_are_lost(const struct disk_files *files);
+/* A descriptor that becomes readable when that may have happened, or -1. */
+int disk_files_lifeline(const struct disk_files *files);
+/* The storage's own explanation of the last failure, for the disk's owner, or NULL. */
+const char *disk_files_problem(const struct disk_files *files);
+/* Whether the storage itself can cut a snapshot of the writes that were drained. */
+bool disk_files_can_cut(const struct disk_files *files);
+WARN_UNUSED enum status disk_files_cut_begin(struct disk_files *files, uint64_t number);
+WARN_UNUSED enum status disk_files_cut_end(struct disk_files *files);
 
 /* --- for copies --- */
 

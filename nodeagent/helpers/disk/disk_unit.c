@@ -52,8 +52,7 @@ struct disk_unit {
 
 bool disk_unit_is_broken(const struct disk_unit *unit)
 {
-    return disk_layer_is_broken(unit->layer) ||
-           (unit->files.pool && disk_pool_is_lost(unit->files.pool));
+    return disk_layer_is_broken(unit->layer) || disk_files_are_lost(&unit->files);
 }
 
 /* --- QEMU --- */
@@ -198,7 +197,7 @@ static int drive_end_watch(const struct disk_unit *unit, struct pollfd *ret_end)
         return disk_queue_watch(unit->files.queue, ret_end);
     }
     /* An idle guest must not go on running over a tccp-rbd that has ended. */
-    *ret_end = (struct pollfd){.fd = unit->files.pool ? unit->files.fds[0] : -1, .events = POLLIN};
+    *ret_end = (struct pollfd){.fd = disk_files_lifeline(&unit->files), .events = POLLIN};
     return -1;
 }
 
@@ -371,8 +370,8 @@ void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
     if (reply->copy.state == DISK_COPY_NONE) {
         reply->copy = unit->copier.copy;
     }
-    if (*problem && unit->files.pool) {
-        problem = disk_pool_problem(unit->files.pool) ?: problem;
+    if (*problem) {
+        problem = disk_files_problem(&unit->files) ?: problem;
     }
     (void)snprintf(reply->problem, sizeof reply->problem, "%s", problem);
 }
@@ -381,7 +380,7 @@ void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
 
 static void file_error_log(struct disk_unit *unit)
 {
-    if (unit->files.pool && disk_pool_is_lost(unit->files.pool)) {
+    if (disk_files_are_lost(&unit->files)) {
         log_event(LOG_ERROR, "disk-pool-lost",
                   "%s detail=\"tccp-rbd has ended, or another node has fenced it\"", unit->name);
     }
@@ -510,10 +509,9 @@ enum status disk_unit_new(const struct disk_unit_config *config, const struct di
     if (status == STATUS_OK) {
         status = layer_open(unit, setup, config->initial_variables, reply);
     }
-    if (status != STATUS_OK && status != STATUS_REFUSED && unit->files.pool &&
-        disk_pool_problem(unit->files.pool)) {
+    if (status != STATUS_OK && status != STATUS_REFUSED && disk_files_problem(&unit->files)) {
         status = refuse(&reply->refusal, REFUSAL_STORAGE_UNAVAILABLE, "%s",
-                        disk_pool_problem(unit->files.pool));
+                        disk_files_problem(&unit->files));
     }
     if (status != STATUS_OK) {
         file_error_log(unit);

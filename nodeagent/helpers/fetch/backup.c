@@ -5,7 +5,7 @@
 #include "lib/disk/store_part.h"
 #include "lib/protocol/disk/backup_layout.h"
 #include "nodeagent/helpers/fetch/store_link.h"
-#include "nodeagent/pool/disk_reader.h"
+#include "nodeagent/storage/disk_reader.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,9 +15,10 @@ enum { FIRST_FILE_FD = FETCH_BACKUP_CA_FD + 1 };
 /* --put has only the first of these files, and reads it as a store's first. */
 static enum status reader_open(struct disk_reader **ret_reader)
 {
-    return disk_reader_new(
-        (const int[]){FIRST_FILE_FD, FIRST_FILE_FD + 1, FIRST_FILE_FD + 2, FIRST_FILE_FD + 3},
-        ret_reader);
+    const struct disk_handle handle = disk_handle_received(
+        (const int[]){FIRST_FILE_FD, FIRST_FILE_FD + 1, FIRST_FILE_FD + 2, FIRST_FILE_FD + 3});
+
+    return disk_reader_new(&handle, ret_reader);
 }
 
 /* --- the changes of a snapshot --- */

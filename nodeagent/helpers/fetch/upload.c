@@ -3,7 +3,7 @@
 #include "lib/base/arithmetic.h"
 #include "lib/disk/store_archive.h"
 #include "nodeagent/helpers/fetch/store_link.h"
-#include "nodeagent/pool/disk_reader.h"
+#include "nodeagent/storage/disk_reader.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,8 +32,10 @@ DEFINE_OWN_VALUE(archive_upload, upload_free)
 
 /* --- the archive --- */
 
-static enum status extent_add(struct archive_upload *upload, struct store_extent extent)
+static enum status extent_add(void *argument, struct store_extent extent)
 {
+    struct archive_upload *upload = argument;
+
     if (upload->count % EXTENT_STEP_COUNT == 0) {
         struct placed_extent *more =
             reallocarray(upload->extents, upload->count + EXTENT_STEP_COUNT, sizeof *more);
@@ -46,19 +48,6 @@ static enum status extent_add(struct archive_upload *upload, struct store_extent
     upload->extents[upload->count++] = (struct placed_extent){extent, upload->size};
     upload->size += STORE_ARCHIVE_HEAD_SIZE + extent.size;
     return STATUS_OK;
-}
-
-static enum status extents_find(struct archive_upload *upload, enum store_file file)
-{
-    struct store_extent extent = {.file = file};
-
-    for (;;) {
-        TRY(disk_reader_next(upload->reader, &extent));
-        if (extent.size == 0) {
-            return STATUS_OK;
-        }
-        TRY(extent_add(upload, extent));
-    }
 }
 
 /* position: beyond the magic. */
@@ -121,12 +110,11 @@ static enum status archive_send(struct archive_upload *upload, struct store_link
                                 struct refusal *ret_refusal)
 {
     const int fds[] = {FIRST_FILE_FD, FIRST_FILE_FD + 1, FIRST_FILE_FD + 2, FIRST_FILE_FD + 3};
+    const struct disk_handle snapshot = disk_handle_received(fds);
     bool was_sent;
 
-    TRY(disk_reader_new(fds, &upload->reader));
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        TRY(extents_find(upload, (enum store_file)i));
-    }
+    TRY(disk_reader_new(&snapshot, &upload->reader));
+    TRY(disk_reader_walk(upload->reader, extent_add, upload));
     TRY(objects_put(link->objects, link->order->name,
                     &(struct object_source){upload->size, archive_read, upload}, &was_sent,
                     ret_refusal));

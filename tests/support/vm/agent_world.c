@@ -8,6 +8,7 @@
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/storage/directory_driver.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -82,13 +83,14 @@ static void agent_start(struct agent_world *world)
         .port_fd = -1,
         .folder = world->paths[PATH_OVERLAYS],
         .images = {.folder = world->paths[PATH_CACHE], .download.networks = ""},
-        .disk_folder = world->paths[PATH_DISKS],
+        .local_storage = &world->storage,
         .storage_name = "",
         .callbacks = {identity, take, NULL},
         .argument = world,
     };
     char error[256];
 
+    world->storage = storage_of_directory(world->paths[PATH_DISKS], NULL);
     world->registration++;
     world->has_inventory = false;
     assert_ok(vms_open(&config, &world->vms, error));

@@ -20,6 +20,7 @@ struct agent_world {
     struct perimeter_test *perimeter;
     struct bytes ca_certificate, request;
     char folder[32], paths[4][64];
+    struct storage storage;
     struct node node;
     int channel; /* to the launcher, which would wait before it starts an agent again */
     struct vms *vms;

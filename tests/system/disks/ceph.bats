@@ -114,3 +114,9 @@ setup() {
     customer vm delete db --yes
     eventually 30 n1 n2 -- pool_holds "deleted.0.$image"
 }
+
+@test "the pool's driver keeps the contract of every storage" {
+    TCCP_CEPH_MONITOR=$(<ceph/monitor) TCCP_CEPH_KEY_FILE=$perimeter/ceph/tccp.key \
+        run -0 "$TOP_BUILDDIR/tests/unit/nodeagent/storage/test_contract"
+    [[ $output == *unavailable_storage_never_looks_empty_on_pool* ]]
+}

@@ -47,12 +47,16 @@ tests_unit_nodeagent_launcher_test_trust_LDADD = tests/support/libperimetertest.
 tests_unit_nodeagent_migration_test_convergence_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_migration_test_migration_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 
+check_LIBRARIES += tests/support/libmemorystorage.a
+tests_support_libmemorystorage_a_SOURCES = tests/support/disk/memory_storage.c tests/support/disk/memory_storage.h
+
 UNIT_VMS = \
 	tests/unit/nodeagent/test_config \
-	tests/unit/nodeagent/vm/test_disk_disposal \
+	tests/unit/nodeagent/storage/test_disk_disposal \
 	tests/unit/nodeagent/vm/test_disk_stream \
-	tests/unit/nodeagent/vm/test_disk_folder \
-	tests/unit/nodeagent/vm/test_label_file \
+	tests/unit/nodeagent/storage/test_contract \
+	tests/unit/nodeagent/storage/test_directory_driver \
+	tests/unit/nodeagent/storage/test_label_file \
 	tests/unit/nodeagent/vm/test_host_memory \
 	tests/unit/nodeagent/vm/test_image_fetch \
 	tests/unit/nodeagent/vm/test_image_overlay \
@@ -62,10 +66,11 @@ UNIT_VMS = \
 check_PROGRAMS += $(UNIT_VMS)
 TESTS += $(UNIT_VMS)
 tests_unit_nodeagent_test_config_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
-tests_unit_nodeagent_vm_test_label_file_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_vm_test_disk_disposal_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_storage_test_label_file_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_storage_test_disk_disposal_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_disk_stream_LDADD = $(LINK_VMS) $(LINK_TEST)
-tests_unit_nodeagent_vm_test_disk_folder_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_storage_test_contract_LDADD = tests/support/libmemorystorage.a $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_storage_test_directory_driver_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_image_overlay_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_image_fetch_LDADD = $(LINK_VMS) $(LINK_TEST)

@@ -4,11 +4,13 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "nodeagent/migration/disk_stream.h"
+#include "nodeagent/storage/directory_driver.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>
 
 static char directory[32];
+static struct storage storage;
 static atomic_bool is_cancelled;
 static struct disk_stream stream;
 static struct refusal refusal;
@@ -31,8 +33,9 @@ static int set_up(UNUSED void **state)
     (void)snprintf(directory, sizeof directory, "/tmp/tccp-stream-XXXXXX");
     assert_non_null(mkdtemp(directory));
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
+    storage = storage_of_directory(directory, NULL);
     stream =
-        (struct disk_stream){.place = {directory, sha256(view_string("a disk"))},
+        (struct disk_stream){.place = {&storage, sha256(view_string("a disk"))},
                              .order = {.state.sequence = 1, .snapshot_count = 1, .snapshots = {4}},
                              .generation = 7,
                              .copying.is_cancelled = &is_cancelled,

@@ -77,7 +77,6 @@ TEST(the_last_ends_are_told_on_every_connection_and_older_ones_once)
                                             .port_fd = -1,
                                             .launcher_fd = ends[1],
                                             .folder = folder,
-                                            .disk_folder = folder,
                                             .images = {.folder = folder, .download.networks = ""},
                                             .callbacks = {identity, take, NULL},
                                             .argument = &world},

@@ -1,5 +1,6 @@
-#include "nodeagent/pool/disk_reader.h"
+#include "nodeagent/storage/disk_reader.h"
 
+#include "lib/base/arithmetic.h"
 #include "nodeagent/pool/pool_link.h"
 
 #include <errno.h>
@@ -10,37 +11,41 @@
 /* A backup reads the tree's pages one by one, and each would cost a round trip to the pool. */
 enum { WINDOW_SIZE = 256 << 10 };
 
-struct disk_reader {
-    int fds[STORE_FILE_COUNT];
-    struct pool_link *link; /* NULL: the descriptors are files */
-    struct pool_link *own_link;
-    struct read_window {
-        bool is_filled;
-        uint64_t offset;
-        uint8_t data[WINDOW_SIZE];
-    } windows[STORE_FILE_COUNT];
+struct read_window {
+    bool is_filled;
+    uint64_t offset;
+    uint8_t data[WINDOW_SIZE];
 };
 
-enum status disk_reader_new(const int fds[STORE_FILE_COUNT], struct disk_reader **ret_reader)
-{
-    OWN(disk_reader) struct disk_reader *reader = calloc(1, sizeof *reader);
-
-    if (!reader) {
-        return STATUS_NO_MEMORY;
-    }
-    memcpy(reader->fds, fds, sizeof reader->fds);
-    if (pool_link_is_passed(fds)) {
-        TRY(pool_link_new(fds[0], fds[1], &reader->own_link));
-        reader->link = reader->own_link;
-    }
-    *ret_reader = TAKE(reader);
-    return STATUS_OK;
-}
+struct disk_reader {
+    struct disk_handle handle;
+    struct pool_link *link; /* NULL: the handle has files */
+    struct pool_link *own_link;
+    struct read_window windows[]; /* with a link, one for each file */
+};
 
 enum status disk_reader_of_link(struct pool_link *link, struct disk_reader **ret_reader)
 {
-    TRY(disk_reader_new((const int[STORE_FILE_COUNT]){-1, -1, -1, -1}, ret_reader));
+    const size_t window_count = link ? STORE_FILE_COUNT : 0;
+
+    *ret_reader = calloc(1, sizeof **ret_reader + window_count * sizeof(struct read_window));
+    if (!*ret_reader) {
+        return STATUS_NO_MEMORY;
+    }
     (*ret_reader)->link = link;
+    return STATUS_OK;
+}
+
+enum status disk_reader_new(const struct disk_handle *handle, struct disk_reader **ret_reader)
+{
+    OWN(pool_link) struct pool_link *link = NULL;
+
+    if (handle->kind == DISK_HANDLE_LINK) {
+        TRY(pool_link_new(handle->fds[0], handle->fds[1], &link));
+    }
+    TRY(disk_reader_of_link(link, ret_reader));
+    (*ret_reader)->handle = *handle;
+    (*ret_reader)->own_link = TAKE(link);
     return STATUS_OK;
 }
 
@@ -70,16 +75,17 @@ enum status disk_reader_read(void *argument, enum store_file file, uint64_t offs
                              size_t size)
 {
     struct disk_reader *reader = argument;
-    struct read_window *window = &reader->windows[file];
     const size_t within = offset % WINDOW_SIZE;
+    struct read_window *window;
 
     if (!reader->link) {
-        return file_read_padded(reader->fds[file], offset, ret_data, size);
+        return file_read_padded(reader->handle.fds[file], offset, ret_data, size);
     }
     if (file == STORE_FILE_DATA || within + size > WINDOW_SIZE) {
         return pool_link_read(reader->link, file, offset, ret_data, size) == 0 ? STATUS_OK
                                                                                : STATUS_IO;
     }
+    window = &reader->windows[file];
     if (!window->is_filled || window->offset != offset - within) {
         window->offset = offset - within;
         window->is_filled =
@@ -119,17 +125,56 @@ static enum status file_find_data(int fd, uint64_t from, struct store_extent *ex
     return end > start ? STATUS_OK : STATUS_IO;
 }
 
-enum status disk_reader_next(struct disk_reader *reader, struct store_extent *extent)
+/* Replaces the extent by the next one of its file, or by an empty one if there is none. */
+static enum status extent_advance(struct disk_reader *reader, struct store_extent *extent)
 {
     const uint64_t from = extent->offset + extent->size;
     uint64_t end;
 
     TRY(reader->link ? link_find(reader->link, from, extent)
-                     : file_find_data(reader->fds[extent->file], from, extent));
+                     : file_find_data(reader->handle.fds[extent->file], from, extent));
     if (extent->size > 0) {
         end = (extent->offset + extent->size + STORE_BLOCK_SIZE - 1) / STORE_BLOCK_SIZE;
         extent->offset -= extent->offset % STORE_BLOCK_SIZE;
         extent->size = end * STORE_BLOCK_SIZE - extent->offset;
     }
     return STATUS_OK;
+}
+
+enum status disk_reader_walk(struct disk_reader *reader,
+                             enum status (*on_extent)(void *argument, struct store_extent extent),
+                             void *argument)
+{
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        struct store_extent extent = {.file = (enum store_file)i};
+
+        TRY(extent_advance(reader, &extent));
+        while (extent.size > 0) {
+            TRY(on_extent(argument, extent));
+            TRY(extent_advance(reader, &extent));
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status copy_piece_read(struct copy_piece *piece, struct disk_reader *reader,
+                            enum store_file file)
+{
+    struct store_extent extent = {.file = file, .offset = piece->offset};
+
+    TRY(extent_advance(reader, &extent));
+    if (extent.size == 0) {
+        return STATUS_OK;
+    }
+    piece->offset = max_u64(extent.offset, piece->offset);
+    piece->size = min_u64(extent.offset + extent.size - piece->offset, sizeof piece->data);
+    return disk_reader_read(reader, file, piece->offset, piece->data, piece->size);
+}
+
+void copy_piece_take(struct copy_piece *piece, struct view file)
+{
+    if (piece->offset < file.size) {
+        piece->size = min_u64(file.size - piece->offset, sizeof piece->data);
+        memcpy(piece->data, file.data + piece->offset, piece->size);
+    }
 }

@@ -2,6 +2,7 @@
 #include "tests/support/base/test.h"
 
 #include "lib/base/text.h"
+#include "nodeagent/storage/directory_driver.h"
 #include "nodeagent/storage/label_file.h"
 
 #include <stdio.h>
@@ -10,6 +11,7 @@
 
 static struct fixture {
     char directory[32];
+    struct storage storage;
     struct disk_place place;
     unsigned count; /* of the labels that were found */
     uint64_t generation;
@@ -30,7 +32,8 @@ static int set_up(void **state)
     (void)state;
     fixture = (struct fixture){.directory = "/tmp/tccp-label-XXXXXX"};
     assert_non_null(mkdtemp(fixture.directory));
-    fixture.place = (struct disk_place){.folder = fixture.directory, .disk = {{0xab}}};
+    fixture.storage = storage_of_directory(fixture.directory, NULL);
+    fixture.place = (struct disk_place){.storage = &fixture.storage, .disk = {{0xab}}};
     shell("mkdir $disk && touch $disk/0.log");
     return 0;
 }
@@ -44,19 +47,24 @@ static int tear_down(void **state)
 
 TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
 
-static void on_found(void *argument, struct stored_label *stored)
+static void on_found(UNUSED void *argument, const struct digest *disk, UNUSED time_t written_s,
+                     struct view record)
 {
-    (void)argument;
-    assert_true(digest_equal(&stored->disk, &fixture.place.disk));
-    assert_true(view_equal(bytes_view(&stored->label), view_string("signed")));
-    fixture.count++;
-    fixture.generation = stored->generation;
+    struct stored_label stored = {.generation = 0};
+
+    assert_true(digest_equal(disk, &fixture.place.disk));
+    if (label_file_parse(record, &stored) == STATUS_OK) {
+        assert_true(view_equal(bytes_view(&stored.label), view_string("signed")));
+        fixture.count++;
+        fixture.generation = stored.generation;
+        bytes_free(&stored.label);
+    }
 }
 
 static unsigned found_count(void)
 {
     fixture.count = 0;
-    label_files_read(fixture.directory, on_found, NULL);
+    fixture.storage.driver->find_labels(&fixture.storage, on_found, NULL);
     return fixture.count;
 }
 
@@ -65,14 +73,14 @@ static enum status write_at(uint64_t generation)
     return label_file_write(&fixture.place, generation, view_string("signed"));
 }
 
-TEST(the_last_label_is_found_until_it_is_removed)
+TEST(the_last_label_is_found_until_the_disk_is_erased)
 {
     assert_ok(write_at(1));
     assert_ok(write_at(2));
     assert_int_equal(found_count(), 1);
     assert_int_equal(fixture.generation, 2);
-    label_file_remove(&fixture.place);
-    shell("[ \"$(ls $disk)\" = 0.log ]");
+    assert_ok(fixture.storage.driver->erase(&fixture.place, NULL));
+    shell("[ ! -e $disk ]");
 }
 
 TEST(a_disk_without_files_has_no_label)

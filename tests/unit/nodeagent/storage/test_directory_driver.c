@@ -4,9 +4,9 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
+#include "nodeagent/storage/directory_driver.h"
+#include "nodeagent/storage/export_directory.h"
 #include "nodeagent/storage/kept_directory.h"
-#include "nodeagent/storage/kept_disks.h"
-#include "nodeagent/storage/storage_mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +15,7 @@
 
 struct fixture {
     char folder[32], id[HEX_SIZE(SHA256_SIZE)];
+    struct storage storage;
     struct disk_place place;
     struct refusal refusal;
     atomic_bool is_cancelled;
@@ -33,13 +34,10 @@ static bool holds(const struct fixture *fixture, const char *command)
 
 static enum status try_open(struct fixture *fixture, uint64_t number, enum disk_opening opening)
 {
-    int files[STORE_FILE_COUNT];
+    OWN(disk_handle) struct disk_handle handle = {0};
 
-    TRY(disk_folder_open(&fixture->place, number, opening, files, &fixture->refusal));
-    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
-        assert_int_equal(close(files[i]), 0);
-    }
-    return STATUS_OK;
+    return fixture->storage.driver->open(&fixture->place, number, opening, &handle,
+                                         &fixture->refusal);
 }
 
 static void assert_missing(const struct fixture *fixture, enum status status)
@@ -51,12 +49,14 @@ static void assert_missing(const struct fixture *fixture, enum status status)
 
 static enum status snapshot(struct fixture *fixture, uint64_t number)
 {
-    return disk_folder_snapshot(&fixture->place, number, &fixture->copying, &fixture->refusal);
+    return fixture->storage.driver->snapshot(&fixture->place, number, &fixture->copying,
+                                             &fixture->refusal);
 }
 
 static enum status restore(struct fixture *fixture, uint64_t number)
 {
-    return disk_folder_restore(&fixture->place, number, &fixture->copying, &fixture->refusal);
+    return fixture->storage.driver->restore(&fixture->place, number, &fixture->copying,
+                                            &fixture->refusal);
 }
 
 /* With a disk whose data has a hole of a gigabyte. */
@@ -67,7 +67,9 @@ static int set_up(void **state)
     assert_non_null(fixture);
     strcpy(fixture->folder, "/tmp/tccp-disks-XXXXXX");
     assert_non_null(mkdtemp(fixture->folder));
-    fixture->place = (struct disk_place){fixture->folder, sha256(view_string("a VM")), NULL};
+    fixture->storage = storage_of_directory(fixture->folder, NULL);
+    fixture->place =
+        (struct disk_place){.storage = &fixture->storage, .disk = sha256(view_string("a VM"))};
     fixture->copying.is_cancelled = &fixture->is_cancelled;
     hex_encode(digest_view(&fixture->place.disk), fixture->id);
     assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
@@ -109,7 +111,7 @@ TEST(no_link_is_followed_and_no_pipe_is_waited_for)
     assert_missing(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
     assert_true(holds(fixture, "rm $vm/0.log && mv $vm elsewhere && ln -s elsewhere $vm"));
     assert_missing(fixture, try_open(fixture, 0, DISK_FILES_ANY));
-    assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
+    assert_ok(fixture->storage.driver->erase(&fixture->place, &fixture->refusal));
     assert_true(holds(fixture, "test -e elsewhere/0.data"));
 }
 
@@ -155,7 +157,8 @@ TEST(tidying_leaves_the_disk_what_is_ready_and_what_is_being_taken)
     const struct disk_order kept = {.snapshot_count = 1, .snapshots = {2}};
 
     assert_true(holds(fixture, "cd $vm && touch 1.log 2.log 3.tree.new 4.log 01.log notes"));
-    assert_ok(disk_folder_tidy(&fixture->place, 4, &kept, &fixture->refusal));
+    assert_ok(
+        fixture->storage.driver->remove_snapshots(&fixture->place, 4, &kept, &fixture->refusal));
     assert_true(holds(fixture, "test \"$(LC_ALL=C ls $vm | xargs)\" = "
                                "'0.data 0.leaves 0.log 0.tree 01.log 2.log 4.log notes'"));
 }
@@ -165,9 +168,9 @@ TEST(erasing_leaves_nothing_of_ours_and_is_not_claimed_without_the_folder)
     struct fixture *fixture = *state;
 
     assert_ok(snapshot(fixture, UINT64_MAX));
-    assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
+    assert_ok(fixture->storage.driver->erase(&fixture->place, &fixture->refusal));
     assert_true(holds(fixture, "test ! -e $vm"));
-    assert_ok(disk_folder_erase(&fixture->place, &fixture->refusal));
+    assert_ok(fixture->storage.driver->erase(&fixture->place, &fixture->refusal));
 }
 
 static void assert_unavailable(const struct fixture *fixture, enum status status)
@@ -186,14 +189,15 @@ TEST(nothing_is_made_missed_or_erased_in_a_directory_without_its_own_mark)
     storage_directory_init(&directory, STORAGE_SHARED, fixture->folder, "nas");
     storage_directory_init(&other, STORAGE_SHARED, fixture->folder, "san");
     assert_ok(storage_mark(other.marked_path));
-    fixture->place.folder = directory.marked_path;
+    fixture->storage = storage_of_directory(fixture->folder, directory.marked_path);
     assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
     assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
     assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_EXISTING));
     assert_unavailable(fixture, snapshot(fixture, 1));
     assert_unavailable(fixture, restore(fixture, 1));
-    assert_unavailable(fixture, disk_folder_erase(&fixture->place, &fixture->refusal));
-    assert_unavailable(fixture, disk_folder_tidy(&fixture->place, 2, NULL, &fixture->refusal));
+    assert_unavailable(fixture, fixture->storage.driver->erase(&fixture->place, &fixture->refusal));
+    assert_unavailable(fixture, fixture->storage.driver->remove_snapshots(&fixture->place, 2, NULL,
+                                                                          &fixture->refusal));
     assert_true(holds(fixture, "test $(ls -A) = .tccp-shared-san"));
     assert_ok(storage_mark(directory.marked_path));
     assert_ok(try_open(fixture, 0, DISK_FILES_ANY));
@@ -205,7 +209,7 @@ TEST(a_directory_is_marked_by_the_disk_that_is_asked_for_and_by_no_other)
     struct storage_directory directory;
 
     storage_directory_init(&directory, STORAGE_LOCAL, fixture->folder, "");
-    fixture->place.folder = directory.marked_path;
+    fixture->storage = storage_of_directory(fixture->folder, directory.marked_path);
     fixture->place.disk.bytes[0] ^= 1;
     assert_unavailable(fixture, try_open(fixture, 0, DISK_FILES_ANY));
     fixture->place.disk.bytes[0] ^= 1;
@@ -216,8 +220,8 @@ TEST(a_directory_is_marked_by_the_disk_that_is_asked_for_and_by_no_other)
 /* --- exports, here into the folder of the disks --- */
 
 static enum status export(struct fixture *fixture, uint64_t number) {
-    return disk_folder_export(&fixture->place, number, fixture->folder, &fixture->copying,
-                              &fixture->refusal);
+    return export_directory_add(fixture->folder, &fixture->place, number, &fixture->copying,
+                                &fixture->refusal);
 }
 
 TEST(a_vm_has_one_export_which_is_sparse_and_readable_and_a_failed_one_leaves_nothing)
@@ -246,15 +250,18 @@ TEST(an_export_goes_with_its_snapshot_or_by_its_age_and_no_disk_goes_with_it)
 
     assert_ok(snapshot(fixture, 1));
     assert_ok(export(fixture, 1));
-    assert_ok(disk_folder_unexport(&fixture->place, 1, 5, &kept, &fixture->refusal));
-    assert_ok(disk_folder_unexport(&fixture->place, 2, 2, NULL, &fixture->refusal));
+    assert_ok(export_directory_remove(fixture->folder, &fixture->place.disk, 1, 5, &kept,
+                                      &fixture->refusal));
+    assert_ok(export_directory_remove(fixture->folder, &fixture->place.disk, 2, 2, NULL,
+                                      &fixture->refusal));
     assert_true(holds(fixture, "test -e $vm.export/1.tree && touch -d @1000 $vm $vm.export"));
-    disk_folder_sweep_exports(fixture->folder, 1000);
+    export_directory_sweep(fixture->folder, 1000);
     assert_true(holds(fixture, "test -e $vm.export/1.tree"));
-    disk_folder_sweep_exports(fixture->folder, 1001);
+    export_directory_sweep(fixture->folder, 1001);
     assert_true(holds(fixture, "test ! -e $vm.export"));
     assert_ok(export(fixture, 1));
-    assert_ok(disk_folder_unexport(&fixture->place, 1, 5, NULL, &fixture->refusal));
+    assert_ok(export_directory_remove(fixture->folder, &fixture->place.disk, 1, 5, NULL,
+                                      &fixture->refusal));
     assert_true(holds(fixture, "test ! -e $vm.export -a -e $vm/0.tree -a -e $vm/1.tree"));
 }
 
@@ -277,7 +284,7 @@ TEST(a_sweep_erases_no_more_kept_disks_than_the_space_requires)
 
     assert_true(holds(fixture, "mkdir deleted && mv $vm deleted && cd deleted && "
                                "cp -r $vm $(printf %064d 1) && touch -d yesterday $vm"));
-    assert_int_equal(kept_disks_sweep(all, time(NULL), 0).displaced_count, 0);
-    assert_int_equal(kept_disks_sweep(all, time(NULL), 1).displaced_count, 1);
+    assert_int_equal(kept_directory_free_space(all, time(NULL), 0).displaced_count, 0);
+    assert_int_equal(kept_directory_free_space(all, time(NULL), 1).displaced_count, 1);
     assert_true(holds(fixture, "cd deleted && test ! -e $vm -a -e $(printf %064d 1)/0.log"));
 }

@@ -6,16 +6,15 @@
 #include "lib/perimeter/era.h"
 #include "lib/protocol/disk/disk_keys.h"
 #include "nodeagent/image/image_fetch.h"
-#include "nodeagent/storage/copy_files.h"
+#include "nodeagent/storage/directory_driver.h"
 #include "nodeagent/storage/disk_disposal.h"
 #include "nodeagent/storage/kept_directory.h"
-#include "nodeagent/storage/kept_disks.h"
-#include "nodeagent/storage/label_file.h"
 
 #include <stdlib.h>
 #include <sys/fsuid.h>
 
 static char directory[32];
+static struct storage storage;
 static struct disk_place place;
 static struct disk_order recorded;
 static struct disposal_grounds grounds;
@@ -39,13 +38,12 @@ static void disk_create(uint64_t writer)
 
     assert_true(holds("mkdir $id && cd $id && echo precious | tee 0.data 0.leaves 0.tree >0.log"));
     assert_ok(disk_keys_build(&keys, &file));
-    assert_ok(label_file_write_keys(&place, bytes_view(&file)));
+    assert_ok(storage.driver->write_record(&place, DISK_RECORD_KEYS, bytes_view(&file)));
 }
 
 static void dispose(void)
 {
     assert_ok(disk_dispose(&place, &recorded, &grounds, &refusal));
-    label_file_remove(&place);
     assert_true(holds("test ! -e $id"));
 }
 
@@ -59,7 +57,8 @@ static int set_up(UNUSED void **state)
 {
     (void)snprintf(directory, sizeof directory, "/tmp/tccp-disposal-XXXXXX");
     assert_non_null(mkdtemp(directory));
-    place = (struct disk_place){directory, sha256(view_string("a disk")), NULL};
+    storage = storage_of_directory(directory, NULL);
+    place = (struct disk_place){.storage = &storage, .disk = sha256(view_string("a disk"))};
     recorded = (struct disk_order){.state.writer = ERA_SPAN + 1};
     grounds = (struct disposal_grounds){
         .era = 1, .generation = ERA_SPAN + 3, .lists_deleted_snapshots = true};
@@ -77,7 +76,7 @@ TESTS_HAVE(.before_each = set_up, .after_each = tear_down);
 static enum status receive(void)
 {
     const struct image_order order = {.vm = place.disk,
-                                      .disk_folder = directory,
+                                      .disk_storage = &storage,
                                       .disk_opening = DISK_FILES_NEW,
                                       .move_generation = ERA_SPAN + 2};
     struct image_set files;
@@ -98,9 +97,9 @@ TEST(nothing_is_destroyed_if_it_cannot_be_set_aside)
 /* Root may read any directory, so it lists them as another user. */
 static enum status list_unprivileged(struct copy_page *ret_page)
 {
-    OWN(fd) int all = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const int former = setfsuid(1);
-    const enum status status = copy_files_list(all, &(struct digest){{0}}, ret_page);
+    const enum status status =
+        storage.driver->list(&storage, &(struct digest){{0}}, ret_page, &refusal);
 
     (void)setfsuid((uid_t)former);
     return status;
@@ -216,7 +215,7 @@ TEST(a_second_deletion_keeps_both_copies_and_only_deleted_disks_expire)
         dispose();
     }
     assert_true(holds("test -s deleted/$id/0.data -a -s deleted/1/$id/0.data"));
-    assert_int_equal(kept_disks_sweep(all, time(NULL) + 8L * 24 * 3600, UINT64_MAX).expired_count,
-                     2);
+    assert_int_equal(
+        kept_directory_free_space(all, time(NULL) + 8L * 24 * 3600, UINT64_MAX).expired_count, 2);
     assert_true(is_set_aside());
 }

@@ -1,9 +1,7 @@
-#include "nodeagent/storage/copy_files.h"
+#include "nodeagent/storage/directory_copies.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
-#include "lib/base/text.h"
-#include "lib/protocol/disk/disk_keys.h"
 #include "nodeagent/storage/kept_directory.h"
 
 #include <stdlib.h>
@@ -116,23 +114,13 @@ static enum status candidates_add_kept(struct candidates *candidates, int all, e
     return kept.is_complete ? STATUS_OK : STATUS_IO;
 }
 
-static void keys_read(int directory, struct stored_copy *copy)
-{
-    OWN(fd) int fd = fd_open_regular(directory, DISK_KEYS_FILE, O_RDONLY | O_NOFOLLOW);
-    uint8_t content[DISK_KEYS_SIZE_MAX];
-    const ssize_t size = fd < 0 ? 0 : fd_read_all(fd, content, sizeof content);
-
-    if (size > 0) {
-        stored_copy_parse_keys(copy, (struct view){content, (size_t)size});
-    }
-}
-
 /* Returns false if the directory certainly holds nothing that was written. One that cannot be read
  * may be a disk, and is listed by its name alone. */
 static bool copy_describe(int all, struct stored_copy *copy)
 {
     struct stat info = {0};
     OWN(fd) int directory = directory_open(all, copy, &info);
+    OWN(bytes) struct bytes keys = {0};
     bool has_content = directory < 0 && errno != ENOENT && errno != ENOTDIR;
 
     copy->id = id_of(copy, &info);
@@ -146,15 +134,20 @@ static bool copy_describe(int all, struct stored_copy *copy)
             has_content |= info.st_size > 0;
         }
     }
-    keys_read(directory, copy);
+    if (disk_record_read(directory, DISK_RECORD_KEYS, &keys, NULL) == STATUS_OK && keys.size > 0) {
+        stored_copy_parse_keys(copy, bytes_view(&keys));
+    }
     return has_content;
 }
 
-enum status copy_files_list(int all, const struct digest *after, struct copy_page *ret_page)
+enum status directory_copies_list(const struct storage *storage, const struct digest *after,
+                                  struct copy_page *ret_page, struct refusal *ret_refusal)
 {
     OWN(candidates) struct candidates candidates = {.after = *after};
+    OWN(fd) int all = -1;
     size_t next = 0;
 
+    TRY(disk_root_open(storage, &all, ret_refusal));
     TRY(candidates_add_live(&candidates, all));
     TRY(candidates_add_kept(&candidates, all, COPY_AREA_SET_ASIDE));
     TRY(candidates_add_kept(&candidates, all, COPY_AREA_DELETED));
@@ -180,11 +173,6 @@ enum status copy_files_list(int all, const struct digest *after, struct copy_pag
 
 /* --- one copy --- */
 
-static enum status refuse_errno(const char *what, struct refusal *ret_refusal)
-{
-    return refuse(ret_refusal, REFUSAL_DISK_MISSING, "%s: %s", what, strerror(errno));
-}
-
 static enum status listed_open(int all, const struct stored_copy *copy, int *directory,
                                struct refusal *ret_refusal)
 {
@@ -193,7 +181,7 @@ static enum status listed_open(int all, const struct stored_copy *copy, int *dir
 
     *directory = directory_open(all, copy, &log);
     if (*directory < 0) {
-        return refuse_errno("the copy's directory", ret_refusal);
+        return disk_refuse_errno("the copy's directory", ret_refusal);
     }
     id = id_of(copy, &log);
     return digest_equal(&id, &copy->id) ? STATUS_OK
@@ -201,7 +189,7 @@ static enum status listed_open(int all, const struct stored_copy *copy, int *dir
                                                  "the copy has changed since it was listed");
 }
 
-/* Returns 0 if there is none. A snapshot without its tree was never finished. */
+/* Returns 0 if there is none. */
 static uint64_t snapshot_before(DIR *files, uint64_t bound)
 {
     const struct dirent *entry;
@@ -209,79 +197,76 @@ static uint64_t snapshot_before(DIR *files, uint64_t bound)
 
     rewinddir(files);
     while ((entry = readdir(files))) {
-        if (disk_file_number(entry->d_name, &number) && number < bound &&
-            strcmp(entry->d_name, disk_file_name(number, STORE_FILE_TREE).text) == 0) {
+        if (disk_tree_number(entry->d_name, &number) && number < bound) {
             newest = max_u64(newest, number);
         }
     }
     return newest;
 }
 
-static enum status file_find(int directory, unsigned file, struct disk_file_name *ret_name,
-                             struct refusal *ret_refusal)
+static enum status snapshot_find(int directory, unsigned rank, uint64_t *ret_number,
+                                 struct refusal *ret_refusal)
 {
-    const unsigned rank = file / STORED_COPY_FILE_COUNT, kind = file % STORED_COPY_FILE_COUNT;
-    uint64_t number = UINT64_MAX;
+    DIR *files = fd_open_listing(directory);
     unsigned count = 0;
-    DIR *files;
 
-    (void)snprintf(ret_name->text, sizeof ret_name->text, "%s", stored_copy_file_name(kind));
-    if (rank == 0 || kind == STORED_COPY_KEYS_FILE) {
-        return STATUS_OK;
-    }
-    files = fd_open_listing(directory);
     if (!files) {
-        return refuse_errno("the copy's directory", ret_refusal);
+        return disk_refuse_errno("the copy's directory", ret_refusal);
     }
-    while (count < rank && (number = snapshot_before(files, number)) != 0) {
+    *ret_number = UINT64_MAX;
+    while (count < rank && (*ret_number = snapshot_before(files, *ret_number)) != 0) {
         count++;
     }
     (void)closedir(files);
-    *ret_name = disk_file_name(number, (enum store_file)kind);
     return count == rank ? STATUS_OK
                          : refuse(ret_refusal, REFUSAL_DISK_MISSING, "the copy has %u snapshot%s",
                                   count, count == 1 ? "" : "s");
 }
 
-enum status copy_files_read(int all, const struct stored_copy *copy, unsigned file, uint64_t offset,
-                            struct copy_piece *ret_piece, struct refusal *ret_refusal)
+/* Only the one file is opened, because a damaged copy may lack the others. */
+static enum status file_read(int directory, uint64_t number, enum store_file file,
+                             struct copy_piece *piece, struct refusal *ret_refusal)
 {
-    OWN(fd) int directory = -1, fd = -1;
-    struct disk_file_name name;
-    off_t start, end;
-    ssize_t size = -1;
+    const struct disk_file_name name = disk_file_name(number, file);
+    OWN(disk_handle) struct disk_handle handle = DISK_HANDLE_OF_FILES;
+    OWN(disk_reader) struct disk_reader *reader = NULL;
 
-    if (file / STORED_COPY_FILE_COUNT > STORED_COPY_SNAPSHOT_MAX || offset > INT64_MAX) {
-        return STATUS_MALFORMED;
+    handle.fds[file] = fd_open_regular(directory, name.text, O_RDONLY | O_NOFOLLOW);
+    if (handle.fds[file] < 0 || disk_reader_new(&handle, &reader) != STATUS_OK ||
+        copy_piece_read(piece, reader, file) != STATUS_OK) {
+        return disk_refuse_errno(name.text, ret_refusal);
     }
-    TRY(listed_open(all, copy, &directory, ret_refusal));
-    TRY(file_find(directory, file, &name, ret_refusal));
-    ret_piece->offset = offset;
-    ret_piece->size = 0;
-    fd = fd_open_regular(directory, name.text, O_RDONLY | O_NOFOLLOW);
-    start = fd < 0 ? -1 : lseek(fd, (off_t)offset, SEEK_DATA);
-    /* Agents of release 0.2 wrote no keys. */
-    if (start < 0 &&
-        (errno == ENXIO || (errno == ENOENT && strcmp(name.text, DISK_KEYS_FILE) == 0))) {
-        return STATUS_OK;
-    }
-    end = start < 0 ? -1 : lseek(fd, start, SEEK_HOLE);
-    if (end > start) {
-        size = pread(fd, ret_piece->data, min_u64((uint64_t)(end - start), sizeof ret_piece->data),
-                     start);
-    }
-    if (size < 0) {
-        return refuse_errno(name.text, ret_refusal);
-    }
-    ret_piece->offset = (uint64_t)start;
-    ret_piece->size = (size_t)size;
     return STATUS_OK;
 }
 
-enum status copy_files_discard(int all, const struct stored_copy *copy, struct refusal *ret_refusal)
+enum status directory_copies_read(const struct storage *storage, const struct stored_copy *copy,
+                                  unsigned rank, unsigned file, struct copy_piece *piece,
+                                  struct refusal *ret_refusal)
 {
-    OWN(fd) int directory = -1, parent = parent_open(all, copy);
+    OWN(fd) int all = -1, directory = -1;
+    OWN(bytes) struct bytes keys = {0};
+    uint64_t number = 0;
 
+    TRY(disk_root_open(storage, &all, ret_refusal));
     TRY(listed_open(all, copy, &directory, ret_refusal));
+    if (file == STORED_COPY_KEYS_FILE) {
+        TRY(disk_record_read(directory, DISK_RECORD_KEYS, &keys, ret_refusal));
+        copy_piece_take(piece, bytes_view(&keys));
+        return STATUS_OK;
+    }
+    if (rank > 0) {
+        TRY(snapshot_find(directory, rank, &number, ret_refusal));
+    }
+    return file_read(directory, number, (enum store_file)file, piece, ret_refusal);
+}
+
+enum status directory_copies_discard(const struct storage *storage, const struct stored_copy *copy,
+                                     struct refusal *ret_refusal)
+{
+    OWN(fd) int all = -1, directory = -1, parent = -1;
+
+    TRY(disk_root_open(storage, &all, ret_refusal));
+    TRY(listed_open(all, copy, &directory, ret_refusal));
+    parent = parent_open(all, copy);
     return kept_directory_move(all, parent, &copy->disk, KEPT_DELETED, ret_refusal);
 }
