@@ -173,6 +173,10 @@ TESTS += %D%/disks/detached_moves.bats
 LONG_TESTS += %D%/disks/disk_rescue.bats
 TESTS += %D%/disks/disks.bats
 TESTS += %D%/disks/ceph.bats
+# It runs this unit test on its pool. Only tools are built for every test.
+check_PROGRAMS += tests/support/tools/storage_contract
+tests_support_tools_storage_contract_SOURCES = tests/unit/nodeagent/storage/test_contract.c
+tests_support_tools_storage_contract_LDADD = tests/support/libmemorystorage.a $(LINK_VMS) $(LINK_TEST)
 LONG_TESTS += %D%/disks/ceph_faults.bats %D%/disks/ceph_moves.bats %D%/demo/quickstart_ceph.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/disks/storage_marks.bats

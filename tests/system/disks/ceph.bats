@@ -117,6 +117,6 @@ setup() {
 
 @test "the pool's driver keeps the contract of every storage" {
     TCCP_CEPH_MONITOR=$(<ceph/monitor) TCCP_CEPH_KEY_FILE=$perimeter/ceph/tccp.key \
-        run -0 "$TOP_BUILDDIR/tests/unit/nodeagent/storage/test_contract"
+        run -0 "$TOP_BUILDDIR/tests/support/tools/storage_contract"
     [[ $output == *unavailable_storage_never_looks_empty_on_pool* ]]
 }

@@ -258,9 +258,12 @@ static enum status piece_read(const struct stored_copy *copy, unsigned rank, uns
 static char letter_of_copy(enum copy_area area, uint32_t number, unsigned rank)
 {
     const struct stored_copy *copy = listed(area, number);
+    OWN(bytes) struct bytes keys = keys_of(place);
 
+    /* No copy can be rescued without its keys. */
     assert_non_null(copy);
-    assert_int_equal(copy->writer, WRITER);
+    assert_ok(piece_read(copy, rank, STORED_COPY_KEYS_FILE, 0));
+    assert_true(view_equal((struct view){piece.data, piece.size}, bytes_view(&keys)));
     assert_ok(piece_read(copy, rank, STORE_FILE_LOG, 0));
     assert_true(piece.offset == 0 && piece.size >= STORE_BLOCK_SIZE);
     return (char)piece.data[0];
@@ -454,7 +457,6 @@ CONTRACT(kept_copies_replace_none_and_only_deleted_ones_expire)
 
 CONTRACT(a_copy_is_read_and_discarded_only_under_the_id_that_was_listed)
 {
-    OWN(bytes) struct bytes keys = keys_of(place);
     struct stored_copy copy;
 
     snapshot_write(place, 1, 'a');
@@ -463,8 +465,6 @@ CONTRACT(a_copy_is_read_and_discarded_only_under_the_id_that_was_listed)
     assert_int_equal(letter_of_copy(COPY_AREA_LIVE, 0, 2), 'a');
     copy = *listed(COPY_AREA_LIVE, 0);
     assert_refusal(piece_read(&copy, 3, STORE_FILE_LOG, 0), REFUSAL_DISK_MISSING);
-    assert_ok(piece_read(&copy, 0, STORED_COPY_KEYS_FILE, 0));
-    assert_true(view_equal((struct view){piece.data, piece.size}, bytes_view(&keys)));
     assert_ok(piece_read(&copy, 0, STORE_FILE_DATA, FAR_OFFSET / 2));
     assert_in_range(piece.offset, FAR_OFFSET - (8 << 20), FAR_OFFSET);
     assert_ok(piece_read(&copy, 0, STORE_FILE_DATA, 2ULL * FAR_OFFSET));
