@@ -137,6 +137,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/state/state_number.c %D%/state/state_number.h \
 	%D%/reconcile/base/agenda.c %D%/reconcile/base/agenda.h \
 	%D%/reconcile/base/context.c %D%/reconcile/base/context.h \
+	%D%/reconcile/base/job.c %D%/reconcile/base/job.h \
 	%D%/reconcile/base/record_map.c %D%/reconcile/base/record_map.h \
 	%D%/reconcile/base/schedule.c %D%/reconcile/base/schedule.h \
 	%D%/reconcile/base/throttle.c %D%/reconcile/base/throttle.h \

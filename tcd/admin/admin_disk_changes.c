@@ -323,19 +323,18 @@ void admin_vm_disk_move(struct admin_call *call)
 static void pool_move_advance(struct admin_call *call, const struct vm *vm)
 {
     const struct admin *admin = call->session->admin;
-    const struct pool_move_progress progress =
-        pool_move_jobs_ask(admin->reconciler->pool_moves, vm);
+    const struct pool_move_progress progress = pool_move_jobs_ask(admin->reconciler->context, vm);
     struct command command = {.kind = COMMAND_DISKS_MOVED_TO_POOL,
                               .vm.move_number = pool_move_number(admin_registry(admin), vm)};
     Tccp__Done done = TCCP__DONE__INIT;
 
-    if (*progress.failure) {
-        admin_refuse_with(call, REFUSAL_WRONG_STATE, "%s", progress.failure);
-    } else if (progress.has_arrived) {
+    if (progress.outcome == JOB_FAILED) {
+        admin_refuse_with(call, REFUSAL_WRONG_STATE, "%s", progress.detail);
+    } else if (progress.outcome == JOB_DONE) {
         admin_change_vm(call, vm, &command);
     } else {
-        done.copied_size = progress.copied_size;
-        done.copy_size = progress.size;
+        done.copied_size = progress.copy.copied_size;
+        done.copy_size = progress.copy.size;
         admin_answer(call, &done.base);
     }
 }

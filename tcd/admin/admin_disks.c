@@ -397,7 +397,7 @@ Tccp__LastingDisk *admin_disk_describe(struct disk_survey *survey, const struct 
         guest_describe(survey->session->admin->reconciler, disk, item);
     } else if (disk->destination != 0) {
         const struct copy_progress copy =
-            transfer_jobs_progress(survey->session->admin->reconciler->transfers, disk);
+            transfer_jobs_progress(survey->session->admin->reconciler->context, disk);
 
         item->moving = true;
         item->copied_size = copy.copied_size;

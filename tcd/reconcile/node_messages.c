@@ -14,7 +14,6 @@
 #include "tcd/reconcile/disk/disk_reports.h"
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
-#include "tcd/reconcile/disk/pool_move_jobs.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/health/health_checks.h"
@@ -108,6 +107,68 @@ static bool handle_cpu(struct reconciler *reconciler, const struct vm *vm, const
     return true;
 }
 
+static void handle_job(struct reconcile_context *context, const struct disk *disk,
+                       const struct node *node, const struct storage_report *report)
+{
+    struct job *job = job_receive(context, disk, node, &report->job);
+
+    switch (job ? job->kind : JOB_KIND_COUNT) {
+    case JOB_SNAPSHOT:
+        snapshot_jobs_ended(context, disk, node, job, report);
+        break;
+    case JOB_COLLECT:
+        snapshot_jobs_collected(context, disk, node, job);
+        break;
+    case JOB_ERASE:
+        disk_cleanup_erased(context, disk, node, job);
+        break;
+    case JOB_EXPORT:
+        export_jobs_reported(job, report);
+        break;
+    case JOB_TRANSFER:
+        transfer_jobs_reported(context, disk, job, report);
+        break;
+    case JOB_BACKUP:
+        backup_jobs_reported(context, disk->vm, job, report);
+        break;
+    case JOB_POOL_MOVE:
+    case JOB_REQUEST:
+    case JOB_COPY:
+    case JOB_KIND_COUNT:
+        break;
+    }
+}
+
+static void handle_job_report(struct reconcile_context *context, const struct disk *disk,
+                              const struct node *node, const Tccp__VmReport *message)
+{
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+    struct storage_report report;
+
+    detail_copy(message->detail, detail, sizeof detail);
+    if (disk_commands_read_report(message, detail, &report)) {
+        handle_job(context, disk, node, &report);
+    }
+}
+
+static void handle_backup_report(struct reconcile_context *context, const struct node *node,
+                                 struct view bytes)
+{
+    OWN(message)
+    Tccp__VmBackupReport *message = (Tccp__VmBackupReport *)protobuf_unpack(
+        &tccp__vm_backup_report__descriptor, bytes, BACKUP_REPORT_SIZE_MAX);
+    struct digest id;
+    const struct vm *vm = message && message_digest(message->vm, &id)
+                              ? registry_vm(context_registry(context), &id)
+                              : NULL;
+
+    if (vm) {
+        const struct storage_report report = disk_commands_read_backup_report(message);
+
+        handle_job(context, &vm->disk, node, &report);
+    }
+}
+
 /* Of the VM's present generation; the state machine decides whether this registration may say so.
  * False: there is no such event, or no such disk. */
 static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
@@ -158,22 +219,14 @@ static bool handle_event(struct reconciler *reconciler, const struct vm *vm,
         disk_reports_detach_ended(reconciler->context, disk, node, report, detail);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_COPYING:
-        snapshot_jobs_progressed(reconciler->snapshots, disk, node, report);
-        return true;
     case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_TAKEN:
     case TCCP__VM_EVENT__VM_EVENT_SNAPSHOT_FAILED:
-        snapshot_jobs_ended(reconciler->snapshots, disk, node, report, detail);
-        return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_TIDIED:
-        snapshot_jobs_collected(reconciler->snapshots, disk, node, report);
-        return true;
     case TCCP__VM_EVENT__VM_EVENT_EXPORTING:
     case TCCP__VM_EVENT__VM_EVENT_EXPORTED:
     case TCCP__VM_EVENT__VM_EVENT_EXPORT_FAILED:
-        export_jobs_receive(reconciler->exports, disk, node, report, detail);
-        return true;
     case TCCP__VM_EVENT__VM_EVENT_POOL_COPY:
-        pool_move_jobs_receive(reconciler->pool_moves, disk, node, report);
+        handle_job_report(reconciler->context, disk, node, report);
         return true;
     case TCCP__VM_EVENT__VM_EVENT_DISK_ERASED: /* of a disk, which may have no VM */
     case TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS:
@@ -204,13 +257,11 @@ static void handle_vm_report(struct reconciler *reconciler, const struct node *n
          report->event == TCCP__VM_EVENT__VM_EVENT_FAILED)) {
         unknown_vms_remove(reconciler->unknown, &id, node);
     }
-    if (disk && report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED &&
-        report->generation == disk_generation(disk)) {
-        disk_cleanup_erased(reconciler->cleanup, disk, node);
-    } else if (report && report->event == TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS) {
+    if (report && report->event == TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS) {
         download_waits_receive(reconciler->downloads, vm, node, report);
-    } else if (disk && report->transfer) {
-        transfer_jobs_receive(reconciler->transfers, disk, node, report);
+    } else if (disk &&
+               (report->event == TCCP__VM_EVENT__VM_EVENT_DISK_ERASED || report->transfer)) {
+        handle_job_report(reconciler->context, disk, node, report);
     } else if (!vm || report->generation != vm->generation ||
                !handle_event(reconciler, vm, node, report)) {
         log_event(LOG_NOTICE, "vm-report-ignored", "node=%s", node->name.text);
@@ -334,7 +385,7 @@ bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeM
     } else if (kind == TCCP__NODE_MESSAGE_KIND__COPY_REPLY) {
         copy_requests_receive(reconciler->copy_requests, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__VM_BACKUP_REPORT) {
-        backup_jobs_receive(reconciler->backups, node, message);
+        handle_backup_report(reconciler->context, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__FILE_FOUND) {
         image_search_receive(reconciler->images, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT) {

@@ -17,7 +17,6 @@
 #include "tcd/reconcile/disk/disk_search.h"
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
-#include "tcd/reconcile/disk/pool_move_jobs.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/fence/fencing.h"
@@ -236,7 +235,7 @@ static uint64_t visit_scheduled(void *argument, const struct digest *id)
         record_maps_forget(reconciler->context, RECORD_PER_DISK, id);
     } else {
         disk_cleanup_reconcile(reconciler->cleanup, disk);
-        transfer_jobs_reconcile(reconciler->transfers, disk);
+        transfer_jobs_reconcile(reconciler->context, disk);
         if (disk->is_data && (disk_search_reconcile(reconciler->disk_search, disk) ||
                               guest_control_reconcile_owners(reconciler->guests, disk))) {
             return reconciler->context->now_ms;
@@ -345,6 +344,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
                                                                    config->now_ms, self});
     *self = (struct reconciler){.context = context, .tokens = config->tokens};
     throttle_init(context);
+    jobs_init(context);
     self->keys = key_release_new(context);
     self->proofs = launch_proofs_new(context, self->keys);
     self->fencing = fencing_new(context, self->keys);
@@ -361,8 +361,6 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);
     self->backups = backup_jobs_new(context, self->keys, config->store_logins);
     self->cleanup = disk_cleanup_new(context, self->exports);
-    self->transfers = transfer_jobs_new(context);
-    self->pool_moves = pool_move_jobs_new(context);
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
     self->migrations = migrations_new(context, self->keys, self->snapshots, config->leases);

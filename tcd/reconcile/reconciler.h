@@ -47,8 +47,6 @@ struct reconciler {
     struct snapshot_jobs *snapshots;
     struct backup_jobs *backups;
     struct disk_cleanup *cleanup;
-    struct transfer_jobs *transfers;
-    struct pool_move_jobs *pool_moves;
     struct checkpoints *checkpoints;
     struct host_reports *hosts;
     struct migrations *migrations;

@@ -28,6 +28,7 @@ struct reconcile_context {
     struct schedule schedule;
     struct record_map *maps;      /* a list (record_map.h) */
     struct record_map *throttles; /* private to throttle.c */
+    struct record_map *jobs;      /* private to job.c */
     void *parts[RECONCILER_PART_COUNT_MAX];
     size_t part_count;
 

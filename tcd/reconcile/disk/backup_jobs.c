@@ -4,10 +4,8 @@
 #include "lib/base/message.h"
 #include "lib/transport/timer.h"
 #include "tcd/core/disk/vm_backups.h"
-#include "tcd/reconcile/base/record_map.h"
-#include "tcd/reconcile/disk/backup_orders.h"
 
-#include <stdio.h>
+#include <string.h>
 
 #define STEP(name) TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_##name
 
@@ -15,22 +13,10 @@ enum {
     AGAIN_MS = 1000,
     /* The wall clock may jump, so a long wait is made of short ones. */
     SLEEP_MAX_S = 600,
-    /* An upload that has begun survives so long an outage, because a new one starts from nothing.
-     */
-    OUTAGE_MAX_MS = 3600 * 1000,
 };
 
-struct backup_record {
-    struct digest vm;
-    uint64_t proposed_ms;
-
-    /* The step that a node was given. It is CANCEL if there is none. */
-    Tccp__VmBackupStep step;
-    uint64_t time_s, registration;
-    uint64_t sent_ms, advanced_ms;
-    uint64_t uploaded_size;
-    bool is_done, has_failed, lacks_base;
-    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+struct backup_result {
+    bool lacks_base;
     struct backup_archive archives[DISK_SLOT_COUNT];
 };
 
@@ -38,7 +24,6 @@ struct backup_jobs {
     struct reconcile_context *context;
     struct key_release *keys;
     struct store_logins logins;
-    struct record_map *records;
 };
 
 struct backup_jobs *backup_jobs_new(struct reconcile_context *context, struct key_release *keys,
@@ -47,23 +32,22 @@ struct backup_jobs *backup_jobs_new(struct reconcile_context *context, struct ke
     struct backup_jobs *jobs = context_allocate(context, sizeof *jobs);
 
     *jobs = (struct backup_jobs){.context = context, .keys = keys, .logins = logins};
-    jobs->records = record_map_new(context, RECORD_PER_VM, sizeof(struct backup_record), NULL);
     return jobs;
-}
-
-static struct backup_record *record_get(struct backup_jobs *jobs, const struct vm *vm)
-{
-    return record_map_get(jobs->records, &vm->id);
 }
 
 /* `detail` is that of a failure. */
 static void command_propose(struct backup_jobs *jobs, const struct vm *vm, struct command *command,
                             const char *detail)
 {
+    struct job *job = job_find(jobs->context, &vm->disk, JOB_BACKUP);
+
+    /* A backup also begins, and may fail, without any node. */
+    if (!job) {
+        job = job_pursue(jobs->context, &vm->disk, JOB_BACKUP, (struct job_attempt){0});
+    }
     node_text_copy(detail, command->backup.detail, sizeof command->backup.detail);
     /* A migration copies the snapshots, so they stay until it is over. */
-    if (vm->state != VM_MIGRATING &&
-        context_is_due(jobs->context, &record_get(jobs, vm)->proposed_ms, AGAIN_MS)) {
+    if (vm->state != VM_MIGRATING && job_proposal_is_due(jobs->context, job)) {
         context_propose(jobs->context, vm, NULL, command);
     }
 }
@@ -72,63 +56,66 @@ static void command_propose(struct backup_jobs *jobs, const struct vm *vm, struc
 
 static void step_cancel(struct backup_jobs *jobs, const struct vm *vm)
 {
-    const struct backup_record *record = record_map_find(jobs->records, &vm->id);
+    struct job *job = job_find(jobs->context, &vm->disk, JOB_BACKUP);
     Tccp__VmBackupOrder order = TCCP__VM_BACKUP_ORDER__INIT;
     OWN(bytes) struct bytes bytes = {0};
 
-    if (!record || record->step == STEP(CANCEL)) {
+    if (!job || job->attempt.step == STEP(CANCEL)) {
         return;
     }
     order.vm = protobuf_data(digest_view(&vm->id));
     if (protobuf_pack(&order.base, BACKUP_ORDER_SIZE_MAX, &bytes) == STATUS_OK) {
-        (void)!node_link_send(&jobs->context->nodes, record->registration,
+        (void)!node_link_send(&jobs->context->nodes, job->attempt.registration,
                               TCCP__NODE_MESSAGE_KIND__VM_BACKUP_ORDER, bytes_view(&bytes));
     }
-    record_map_remove(jobs->records, &vm->id, STATUS_CLOSED);
+    job_close(job);
 }
 
-static void order_send(struct backup_jobs *jobs, const struct vm *vm, struct backup_record *record)
+static void order_send(struct backup_jobs *jobs, const struct vm *vm, struct job *job)
 {
-    const struct backup_step step = {vm, record->step, record->time_s, record->archives};
+    const struct backup_result *result = job_result(job, sizeof *result);
+    const struct backup_step step = {vm, (Tccp__VmBackupStep)job->attempt.step, job->attempt.number,
+                                     result->archives};
     OWN(wiped_bytes) struct bytes order = {0};
     struct refusal refusal = {0};
     const enum status status =
         backup_orders_build(jobs->context, jobs->keys, &jobs->logins, &step, &order, &refusal);
 
     if (status == STATUS_OK) {
-        (void)!node_link_send(&jobs->context->nodes, record->registration,
+        (void)!node_link_send(&jobs->context->nodes, job->attempt.registration,
                               TCCP__NODE_MESSAGE_KIND__VM_BACKUP_ORDER, bytes_view(&order));
-        return;
+    } else {
+        job_fail(job, status == STATUS_REFUSED ? refusal.detail : status_text(status));
     }
-    record->has_failed = true;
-    node_text_copy(status == STATUS_REFUSED ? refusal.detail : status_text(status), record->detail,
-                   sizeof record->detail);
 }
 
-/* Has a node work on the backup of that time, beginning with `first`. Returns the record once the
+/* Has a node work on the backup of that time, beginning with `first`. Returns the job once the
  * last step has ended, and NULL until then. */
-static const struct backup_record *steps_drive(struct backup_jobs *jobs, const struct vm *vm,
-                                               uint64_t time_s, Tccp__VmBackupStep first)
+static struct job *steps_drive(struct backup_jobs *jobs, const struct vm *vm, uint64_t time_s,
+                               Tccp__VmBackupStep first)
 {
     const struct node *node = vm_backups_node(context_registry(jobs->context), vm);
-    struct backup_record *record = record_get(jobs, vm);
-    const bool is_same =
-        record->time_s == time_s && (record->step == STEP(REMOVE)) == (first == STEP(REMOVE));
+    struct job *job = job_find(jobs->context, &vm->disk, JOB_BACKUP);
+    const bool is_same = job && job->attempt.number == time_s &&
+                         (job->attempt.step == STEP(REMOVE)) == (first == STEP(REMOVE));
 
-    if (is_same && (record->is_done || record->has_failed)) {
-        return record;
+    if (is_same && job_has_ended(job)) {
+        return job;
     }
     if (!node || !context_reaches(jobs->context, node)) {
         return NULL;
     }
-    if (!is_same || record->registration != node->registration.id) {
+    if (!is_same || job->attempt.registration != node->registration.id) {
+        const struct job_attempt attempt = {.number = time_s,
+                                            .step = first,
+                                            .node = node->id,
+                                            .registration = node->registration.id};
+
         step_cancel(jobs, vm);
-        record = record_get(jobs, vm);
-        *record = (struct backup_record){
-            .vm = vm->id, .step = first, .time_s = time_s, .registration = node->registration.id};
+        job = job_pursue(jobs->context, &vm->disk, JOB_BACKUP, attempt);
     }
-    if (context_is_due(jobs->context, &record->sent_ms, AGAIN_MS)) {
-        order_send(jobs, vm, record);
+    if (job_order_is_due(jobs->context, job, node)) {
+        order_send(jobs, vm, job);
     }
     return NULL;
 }
@@ -138,26 +125,28 @@ static void attempt_drive(struct backup_jobs *jobs, const struct vm *vm)
     const struct attempt_disks disks = vm_backups_disks(vm);
     struct command command = {.kind = COMMAND_VM_BACKUP_FAILED,
                               .backup.time_s = vm->backups.attempt.time_s};
-    const struct backup_record *record;
+    const struct backup_result *result;
+    struct job *job;
 
     if (disks.failure) {
         step_cancel(jobs, vm);
         command_propose(jobs, vm, &command, disks.failure);
         return;
     }
-    record = disks.are_ready ? steps_drive(jobs, vm, command.backup.time_s, STEP(UPLOAD)) : NULL;
-    if (!record) {
+    job = disks.are_ready ? steps_drive(jobs, vm, command.backup.time_s, STEP(UPLOAD)) : NULL;
+    if (!job) {
         return;
     }
-    command.backup.is_full = record->lacks_base;
-    for (unsigned i = 0; record->is_done && i < disks.count; i++) {
+    result = job_result(job, sizeof *result);
+    command.backup.is_full = result->lacks_base;
+    for (unsigned i = 0; job->outcome == JOB_DONE && i < disks.count; i++) {
         command.kind = COMMAND_VM_BACKUP_MADE;
-        command.backup.stored_size += record->archives[i].stored_size;
+        command.backup.stored_size += result->archives[i].stored_size;
         command.backup.bases[command.backup.base_count++] =
-            (struct backup_base){disks.at[i].disk->id, record->archives[i].next_since,
+            (struct backup_base){disks.at[i].disk->id, result->archives[i].next_since,
                                  disks.at[i].snapshot->state.sequence};
     }
-    command_propose(jobs, vm, &command, record->detail);
+    command_propose(jobs, vm, &command, job->detail);
 }
 
 static void removal_drive(struct backup_jobs *jobs, const struct vm *vm)
@@ -165,10 +154,10 @@ static void removal_drive(struct backup_jobs *jobs, const struct vm *vm)
     struct command command = {.kind = COMMAND_VM_BACKUP_REMOVED,
                               .backup.time_s =
                                   vm->backups.expired[vm->backups.expired_count - 1].time_s};
-    const struct backup_record *record = steps_drive(jobs, vm, command.backup.time_s, STEP(REMOVE));
+    const struct job *job = steps_drive(jobs, vm, command.backup.time_s, STEP(REMOVE));
 
-    if (record) {
-        command_propose(jobs, vm, &command, record->detail);
+    if (job) {
+        command_propose(jobs, vm, &command, job->detail);
     }
 }
 
@@ -201,83 +190,34 @@ uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm)
 
 /* --- reports --- */
 
-static bool archives_read(const Tccp__VmBackupReport *report, const struct vm *vm,
-                          struct backup_record *record)
+void backup_jobs_reported(struct reconcile_context *context, const struct vm *vm, struct job *job,
+                          const struct storage_report *report)
 {
-    if (report->n_archives != vm->backups.attempt.disk_count) {
-        return false;
-    }
-    for (size_t i = 0; i < report->n_archives; i++) {
-        const Tccp__VmBackupArchive *archive = report->archives[i];
+    struct backup_result *result = job_result(job, sizeof *result);
+    const bool is_uploaded = job->outcome == JOB_DONE && job->attempt.step == STEP(UPLOAD);
 
-        record->archives[i] = (struct backup_archive){.part_count = archive->part_count,
-                                                      .stored_size = archive->stored_size,
-                                                      .next_since = archive->next_since};
-        if (!message_digest(archive->digest, &record->archives[i].digest) ||
-            archive->next_since > INT64_MAX) {
-            return false;
-        }
+    result->lacks_base = job->outcome == JOB_FAILED && report->lacks_base;
+    if (is_uploaded && report->archive_count != vm->backups.attempt.disk_count) {
+        job_fail(job, "its node did not describe the upload of each disk");
+    } else if (is_uploaded) {
+        memcpy(result->archives, report->archives, sizeof result->archives);
+        job->attempt.step = STEP(FINISH);
+        job->outcome = JOB_RUNNING;
+        job->sent_ms = 0;
     }
-    return true;
-}
-
-static void report_apply(const struct backup_jobs *jobs, const struct vm *vm,
-                         const Tccp__VmBackupReport *report, struct backup_record *record)
-{
-    const uint64_t now_ms = jobs->context->now_ms;
-
-    if (report->uploaded_size > record->uploaded_size) {
-        record->uploaded_size = report->uploaded_size;
-        record->advanced_ms = now_ms;
-    }
-    node_text_copy(report->is_done ? "" : report->detail, record->detail, sizeof record->detail);
-    if (report->is_done && record->step != STEP(UPLOAD)) {
-        record->is_done = true;
-    } else if (report->is_done && archives_read(report, vm, record)) {
-        record->step = STEP(FINISH);
-        record->sent_ms = 0;
-    } else if (report->is_done || report->has_failed) {
-        record->has_failed = !report->is_outage || record->uploaded_size == 0 ||
-                             now_ms - record->advanced_ms > OUTAGE_MAX_MS;
-        record->lacks_base = report->lacks_base;
-        if (!*record->detail) {
-            (void)snprintf(record->detail, sizeof record->detail, "its node gave no reason");
-        }
-    }
-}
-
-void backup_jobs_receive(struct backup_jobs *jobs, const struct node *node, struct view message)
-{
-    OWN(message)
-    Tccp__VmBackupReport *report = (Tccp__VmBackupReport *)protobuf_unpack(
-        &tccp__vm_backup_report__descriptor, message, BACKUP_REPORT_SIZE_MAX);
-    struct backup_record *record = NULL;
-    const struct vm *vm = NULL;
-    struct digest id;
-
-    if (report && message_digest(report->vm, &id)) {
-        vm = registry_vm(context_registry(jobs->context), &id);
-        record = record_map_find(jobs->records, &id);
-    }
-    if (!vm || !record || record->registration != node->registration.id ||
-        record->time_s != report->time_s || record->step != report->step || record->is_done ||
-        record->has_failed) {
-        return;
-    }
-    report_apply(jobs, vm, report, record);
-    if (report->is_done || record->has_failed) {
-        context_visit(jobs->context, &id);
+    if (is_uploaded || job_has_ended(job)) {
+        context_visit(context, &vm->id);
     }
 }
 
 struct backup_progress backup_jobs_progress(const struct backup_jobs *jobs, const struct vm *vm)
 {
-    const struct backup_record *record = record_map_find(jobs->records, &vm->id);
+    const struct job *job = job_find(jobs->context, &vm->disk, JOB_BACKUP);
 
     if (!vm_backups_node(context_registry(jobs->context), vm)) {
         return (struct backup_progress){0, "no trusted node reaches the VM's disks"};
     }
-    return record && record->time_s == vm->backups.attempt.time_s
-               ? (struct backup_progress){record->uploaded_size, record->detail}
+    return job && job->attempt.number == vm->backups.attempt.time_s
+               ? (struct backup_progress){job->copy.progress.copied_size, job->detail}
                : (struct backup_progress){0, ""};
 }

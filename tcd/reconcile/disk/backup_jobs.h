@@ -11,14 +11,15 @@
 #ifndef TCCP_TCD_BACKUP_JOBS_H
 #define TCCP_TCD_BACKUP_JOBS_H
 
-#include "tcd/reconcile/image/store_logins.h"
-#include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/disk/disk_commands.h"
 
 struct backup_jobs *backup_jobs_new(struct reconcile_context *context, struct key_release *keys,
                                     struct store_logins logins);
 /* Returns when the VM needs its next visit. */
 uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm);
-void backup_jobs_receive(struct backup_jobs *jobs, const struct node *node, struct view message);
+/* Acts on a report about a JOB_BACKUP. */
+void backup_jobs_reported(struct reconcile_context *context, const struct vm *vm, struct job *job,
+                          const struct storage_report *report);
 
 /* Of the attempt under way. It is valid until the next message of a node. */
 struct backup_progress {

@@ -1,19 +1,13 @@
 #include "tcd/reconcile/disk/disk_cleanup.h"
 
 #include "tcd/core/disk/disk_heirs.h"
-#include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
-#include "tcd/reconcile/disk/disk_commands.h"
 
-enum { ERASE_AGAIN_MS = 5000, PROPOSE_AGAIN_MS = 1000 };
+enum { PROPOSE_AGAIN_MS = 1000 };
 
 struct cleanup_record {
     struct digest disk;
-    /* One for each stale copy, and the last for the disk itself. The numbers are ids of nodes. */
-    struct erasure {
-        struct last_attempt sent, proposed;
-    } erasures[DISK_LEFTOVER_COUNT_MAX + 1];
     uint64_t inherited_ms; /* when DISK_INHERITED was proposed last */
 };
 
@@ -39,51 +33,32 @@ static struct cleanup_record *record_get(struct disk_cleanup *cleanup, const str
     return record_map_get(cleanup->records, &disk->id);
 }
 
-/* The command is proposed again until the state has it. */
-static void ignore_outcome(UNUSED void *argument, UNUSED enum status status,
-                           UNUSED const struct outcome *outcome)
-{
-}
-
-static struct erasure *erasure_of(struct disk_cleanup *cleanup, const struct disk *disk,
-                                  const struct node *node)
-{
-    const struct disk_leftover *leftover = leftover_on(disk, node->id);
-
-    return &record_get(cleanup, disk)
-                ->erasures[leftover ? leftover - disk->leftovers : DISK_LEFTOVER_COUNT_MAX];
-}
-
 void disk_cleanup_erase(struct disk_cleanup *cleanup, const struct disk *disk,
                         const struct node *node)
 {
-    if (context_reaches(cleanup->context, node) &&
-        context_is_due_for(cleanup->context, disk_generation(disk),
-                           &erasure_of(cleanup, disk, node)->sent, node->id, ERASE_AGAIN_MS)) {
+    const struct job_attempt attempt = {.generation = disk_generation(disk), .node = node->id};
+    struct job *job = job_pursue(cleanup->context, disk, JOB_ERASE, attempt);
+
+    if (job_order_is_due(cleanup->context, job, node)) {
         export_jobs_collect(cleanup->exports, disk, node);
-        disk_commands_send_erase(cleanup->context, disk, node);
+        disk_commands_order(cleanup->context, disk, node, job, NULL);
     }
 }
 
-void disk_cleanup_erased(struct disk_cleanup *cleanup, const struct disk *disk,
-                         const struct node *node)
+void disk_cleanup_erased(struct reconcile_context *context, const struct disk *disk,
+                         const struct node *node, struct job *job)
 {
     struct command command = {
         .kind = COMMAND_SECOND_DISK_ERASED,
         .vm = {.disk_id = disk->id, .disk_generation = disk_generation(disk)}};
 
-    if (!(disk->is_to_erase || leftover_on(disk, node->id)) ||
-        !context_is_due_for(cleanup->context, disk_generation(disk),
-                            &erasure_of(cleanup, disk, node)->proposed, node->id,
-                            PROPOSE_AGAIN_MS)) {
+    if (!job_proposal_is_due(context, job)) {
         return;
     }
     if (disk->is_data) {
-        registry_rest_on_node(node, &command.rests);
-        consensus_propose(cleanup->context->consensus, &command, ignore_outcome, NULL);
+        disk_commands_propose_detached(context, node, &command);
     } else {
-        context_propose(cleanup->context, disk->vm, node,
-                        &(struct command){.kind = COMMAND_DISK_ERASED});
+        context_propose(context, disk->vm, node, &(struct command){.kind = COMMAND_DISK_ERASED});
     }
 }
 
@@ -105,8 +80,7 @@ static void inherit(struct disk_cleanup *cleanup, const struct disk *disk)
                                PROPOSE_AGAIN_MS)) {
         struct command command = {.kind = COMMAND_DISK_INHERITED, .vm = {.disk_id = disk->id}};
 
-        registry_rest_on_node(heir, &command.rests);
-        consensus_propose(cleanup->context->consensus, &command, ignore_outcome, NULL);
+        disk_commands_propose_detached(cleanup->context, heir, &command);
     }
 }
 

@@ -17,8 +17,8 @@ void disk_cleanup_reconcile(struct disk_cleanup *cleanup, const struct disk *dis
 /* Carries out PENDING_ERASE. */
 void disk_cleanup_erase(struct disk_cleanup *cleanup, const struct disk *disk,
                         const struct node *node);
-/* Handles DISK_ERASED. The caller has checked the generation. */
-void disk_cleanup_erased(struct disk_cleanup *cleanup, const struct disk *disk,
-                         const struct node *node);
+/* Proposes the outcome of a JOB_ERASE. */
+void disk_cleanup_erased(struct reconcile_context *context, const struct disk *disk,
+                         const struct node *node, struct job *job);
 
 #endif

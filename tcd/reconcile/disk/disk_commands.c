@@ -1,6 +1,7 @@
 #include "tcd/reconcile/disk/disk_commands.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
+#include "lib/protocol/disk/disk_export.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "lib/protocol/disk/second_disk_message.h"
 #include "tcd/core/cluster/lost_history.h"
@@ -10,6 +11,9 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 
+#define ACTION(name) TCCP__VM_ACTION__VM_ACTION_##name
+#define EVENT(name) TCCP__VM_EVENT__VM_EVENT_##name
+
 void disk_commands_propose(struct reconcile_context *context, const struct disk *disk,
                            const struct node *node, struct command *command)
 {
@@ -18,6 +22,20 @@ void disk_commands_propose(struct reconcile_context *context, const struct disk 
         command->vm.disk_generation = disk_generation(disk);
     }
     context_propose(context, disk->vm, node, command);
+}
+
+static void ignore_outcome(UNUSED void *argument, UNUSED enum status status,
+                           UNUSED const struct outcome *outcome)
+{
+}
+
+void disk_commands_propose_detached(struct reconcile_context *context, const struct node *node,
+                                    struct command *command)
+{
+    if (node) {
+        registry_rest_on_node(node, &command->rests);
+    }
+    consensus_propose(context->consensus, command, ignore_outcome, NULL);
 }
 
 static enum status label_send(struct reconcile_context *context, const struct disk *disk,
@@ -39,7 +57,7 @@ static enum status label_send(struct reconcile_context *context, const struct di
     TRY(command_encode(&command, &document));
     TRY(signed_message_make(SIGNED_DISK_LABEL, authority_scope(context->keyring->authority),
                             bytes_view(&document), &signer, &label));
-    message.action = TCCP__VM_ACTION__VM_ACTION_LABEL;
+    message.action = ACTION(LABEL);
     message.generation = disk_generation(disk);
     message.disk = disk_order_to_message(&order, &room);
     message.label = protobuf_data(bytes_view(&label));
@@ -79,6 +97,7 @@ struct disk_command {
     struct second_disk_orders seconds;
     const struct image_store *store;      /* NULL: none */
     const struct vm_snapshots *snapshots; /* of a command that removes files; else NULL */
+    Tccp__DiskTransfer *offer;            /* NULL: none */
 };
 
 static enum status send_command(struct reconcile_context *context, const struct node *node,
@@ -104,13 +123,16 @@ static enum status send_command(struct reconcile_context *context, const struct 
     message.action = command->action;
     message.number = command->number;
     message.joint_count = command->joint_count;
-    if (command->disk) {
+    message.transfer = command->offer;
+    if (command->disk && command->action != ACTION(TRANSFER)) {
         message.deleted = command->disk->is_to_erase && !leftover_on(command->disk, node->id);
         message.keep_files = message.deleted && command->disk->keeps_files;
         /* While a restore is pending, all files are newer than the recorded state. */
         message.keep_newer =
             !message.deleted && command->disk->snapshots.restore == 0 &&
             registry_perimeter(context_registry(context))->rollback_suspected_s != 0;
+    }
+    if (command->disk) {
         order = disk_order_of(command->disk);
         message.disk = disk_order_to_message(&order, &room);
     }
@@ -129,42 +151,173 @@ enum status disk_commands_send_all(struct reconcile_context *context, const stru
     return send_command(context, node,
                         &(struct disk_command){.id = &vm->id,
                                                .generation = vm->generation,
-                                               .action = TCCP__VM_ACTION__VM_ACTION_DISK,
+                                               .action = ACTION(DISK),
                                                .disk = &vm->disk,
                                                .seconds = second_disk_orders_of(vm)});
 }
 
-void disk_commands_send(struct reconcile_context *context, const struct disk *disk,
-                        const struct node *node, Tccp__VmAction action, uint64_t number,
-                        const struct image_store *store)
+/* --- orders for jobs --- */
+
+/* An erasure and a transfer are addressed to the disk, because it may have no VM. */
+static struct disk_command command_about(const struct disk *disk, Tccp__VmAction action,
+                                         uint64_t number, const struct image_store *store)
 {
-    struct disk_command command = {.id = &disk->vm->id,
-                                   .generation = disk->vm->generation,
+    const bool is_for_disk = action == ACTION(ERASE) || action == ACTION(TRANSFER);
+    struct disk_command command = {.id = is_for_disk ? &disk->id : &disk->vm->id,
+                                   .generation =
+                                       is_for_disk ? disk_generation(disk) : disk->vm->generation,
                                    .action = action,
                                    .number = number,
                                    .store = store};
 
-    if (action == TCCP__VM_ACTION__VM_ACTION_SNAPSHOT) {
-        command.joint_count = snapshot_joint_count(disk);
-    } else if (action == TCCP__VM_ACTION__VM_ACTION_TIDY) {
-        command.snapshots = &disk->snapshots;
-    }
-    if (disk->is_data) {
+    if (disk->is_data && !is_for_disk) {
         command.seconds.at[command.seconds.count++] = second_disk_order_of(disk);
     } else {
         command.disk = disk;
     }
+    return command;
+}
+
+void disk_commands_order(struct reconcile_context *context, const struct disk *disk,
+                         const struct node *node, const struct job *job,
+                         const struct image_store *store)
+{
+    static const Tccp__VmAction actions[JOB_KIND_COUNT] = {
+        [JOB_SNAPSHOT] = ACTION(SNAPSHOT),
+        [JOB_COLLECT] = ACTION(TIDY),
+        [JOB_ERASE] = ACTION(ERASE),
+        [JOB_EXPORT] = ACTION(EXPORT),
+        [JOB_POOL_MOVE] = ACTION(COPY_TO_POOL),
+        [JOB_TRANSFER] = ACTION(TRANSFER),
+    };
+    struct disk_command command =
+        command_about(disk, actions[job->kind], job->attempt.number, store);
+
+    if (job->kind == JOB_SNAPSHOT) {
+        command.joint_count = snapshot_joint_count(disk);
+    } else if (job->kind == JOB_COLLECT || (job->kind == JOB_ERASE && !disk_is_deleted(disk))) {
+        command.snapshots = &disk->snapshots;
+    }
     (void)send_command(context, node, &command);
 }
 
-void disk_commands_send_erase(struct reconcile_context *context, const struct disk *disk,
-                              const struct node *node)
+void disk_commands_unexport(struct reconcile_context *context, const struct disk *disk,
+                            const struct node *node, uint64_t number,
+                            const struct image_store *store)
 {
-    (void)send_command(
-        context, node,
-        &(struct disk_command){.id = &disk->id,
-                               .generation = disk_generation(disk),
-                               .action = TCCP__VM_ACTION__VM_ACTION_ERASE,
-                               .snapshots = disk_is_deleted(disk) ? NULL : &disk->snapshots,
-                               .disk = disk});
+    const struct disk_command command = command_about(disk, ACTION(UNEXPORT), number, store);
+
+    (void)send_command(context, node, &command);
+}
+
+void disk_commands_offer(struct reconcile_context *context, const struct disk *disk,
+                         const struct node *source, const struct storage_report *report)
+{
+    struct disk_command command = command_about(disk, ACTION(TRANSFER), 0, NULL);
+    Tccp__DiskTransfer offer = TCCP__DISK_TRANSFER__INIT;
+
+    offer.address = protobuf_string(report->address);
+    offer.secret = protobuf_data(report->secret);
+    command.offer = &offer;
+    (void)send_command(context, source, &command);
+}
+
+/* --- reports about jobs --- */
+
+static void transfer_read(const Tccp__VmReport *message, struct storage_report *report)
+{
+    const Tccp__DiskTransfer *transfer = message->transfer;
+
+    report->job = (struct job_report){
+        .kind = JOB_TRANSFER, .generation = message->generation, .detail = message->detail};
+    report->address = transfer->address;
+    report->secret = protobuf_view(transfer->secret);
+    if (*message->detail) {
+        report->job.outcome = transfer->may_retry ? JOB_INTERRUPTED : JOB_FAILED;
+    } else if (transfer->arrived) {
+        report->job.outcome = JOB_DONE;
+    } else if (*transfer->address) {
+        report->job.outcome = JOB_OFFERED;
+    } else {
+        report->job.progress = (struct copy_progress){message->copied_size, message->copy_size};
+    }
+}
+
+bool disk_commands_read_report(const Tccp__VmReport *message, const char *detail,
+                               struct storage_report *ret_report)
+{
+    static const struct {
+        Tccp__VmEvent event;
+        enum job_kind kind;
+        enum job_outcome outcome;
+    } events[] = {
+        {EVENT(SNAPSHOT_TAKEN), JOB_SNAPSHOT, JOB_DONE},
+        {EVENT(SNAPSHOT_FAILED), JOB_SNAPSHOT, JOB_FAILED},
+        {EVENT(DISK_TIDIED), JOB_COLLECT, JOB_DONE},
+        {EVENT(DISK_ERASED), JOB_ERASE, JOB_DONE},
+        {EVENT(EXPORTING), JOB_EXPORT, JOB_RUNNING},
+        {EVENT(EXPORTED), JOB_EXPORT, JOB_DONE},
+        {EVENT(EXPORT_FAILED), JOB_EXPORT, JOB_FAILED},
+        {EVENT(POOL_COPY), JOB_POOL_MOVE, JOB_RUNNING},
+        {EVENT(DISK_COPYING), JOB_COPY, JOB_RUNNING},
+    };
+    struct job_report *job = &ret_report->job;
+    size_t i = 0;
+
+    *ret_report = (struct storage_report){.has_cut = message->disk != NULL,
+                                          .directory = message->stored_size ? "" : message->folder,
+                                          .stored_size = message->stored_size};
+    if (message->transfer) {
+        transfer_read(message, ret_report);
+        return true;
+    }
+    while (events[i].event != message->event) {
+        if (++i == ARRAY_SIZE(events)) {
+            return false;
+        }
+    }
+    ret_report->is_cut_valid = disk_state_of_message(message->disk, &ret_report->cut);
+    *job = (struct job_report){.kind = events[i].kind,
+                               .outcome = events[i].outcome,
+                               .generation = message->generation,
+                               .number = events[i].kind == JOB_ERASE ? 0 : message->number,
+                               .progress = {message->copied_size, message->copy_size}};
+    if ((job->kind == JOB_POOL_MOVE && *message->detail) ||
+        (message->event == EVENT(EXPORTED) && message->stored_size == 0 &&
+         !disk_export_path_is_good(message->folder))) {
+        job->outcome = JOB_FAILED;
+    } else if (job->kind == JOB_POOL_MOVE && message->is_in_pool) {
+        job->outcome = JOB_DONE;
+    }
+    job->detail = *message->detail || job->outcome == JOB_FAILED ? detail : "";
+    return true;
+}
+
+struct storage_report disk_commands_read_backup_report(const Tccp__VmBackupReport *message)
+{
+    struct storage_report report = {.job = {.kind = JOB_BACKUP,
+                                            .number = message->time_s,
+                                            .step = message->step,
+                                            .progress.copied_size = message->uploaded_size,
+                                            .detail = message->is_done ? "" : message->detail},
+                                    .lacks_base = message->lacks_base};
+    bool is_valid = message->n_archives <= DISK_SLOT_COUNT;
+
+    for (size_t i = 0; is_valid && i < message->n_archives; i++) {
+        const Tccp__VmBackupArchive *archive = message->archives[i];
+
+        report.archives[i] = (struct backup_archive){.part_count = archive->part_count,
+                                                     .stored_size = archive->stored_size,
+                                                     .next_since = archive->next_since};
+        is_valid = message_digest(archive->digest, &report.archives[i].digest) &&
+                   archive->next_since <= INT64_MAX;
+    }
+    report.archive_count = is_valid ? message->n_archives : 0;
+    if (message->is_done) {
+        report.job.outcome = JOB_DONE;
+    } else if (message->has_failed) {
+        report.job.outcome = message->is_outage ? JOB_INTERRUPTED : JOB_FAILED;
+        report.job.detail = *message->detail ? message->detail : "its node gave no reason";
+    }
+    return report;
 }

@@ -5,6 +5,7 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/reconcile/base/record_map.h"
+#include "tcd/reconcile/disk/disk_commands.h"
 
 enum { PROPOSE_AGAIN_MS = 1000 };
 
@@ -64,12 +65,6 @@ void disk_search_add_label(struct disk_search *search, const struct node *node,
     schedule_visit(&search->context->schedule, &label->id, search->context->now_ms);
 }
 
-/* The command is proposed again until the state has it. */
-static void ignore_outcome(UNUSED void *argument, UNUSED enum status status,
-                           UNUSED const struct outcome *outcome)
-{
-}
-
 static void location_propose(struct disk_search *search, struct location_record *record,
                              const struct node *node, const struct disk_location *location)
 {
@@ -78,8 +73,7 @@ static void location_propose(struct disk_search *search, struct location_record 
     if (context_is_due(search->context, &record->proposed_ms, PROPOSE_AGAIN_MS)) {
         log_event(LOG_NOTICE, "disk-located", "disk=%s node=%s",
                   hex_short(digest_view(&location->id)).text, node->name.text);
-        registry_rest_on_node(node, &command.rests);
-        consensus_propose(search->context->consensus, &command, ignore_outcome, NULL);
+        disk_commands_propose_detached(search->context, node, &command);
     }
 }
 

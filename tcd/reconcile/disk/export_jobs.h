@@ -9,12 +9,7 @@
 #ifndef TCCP_TCD_EXPORT_JOBS_H
 #define TCCP_TCD_EXPORT_JOBS_H
 
-#include "tcd/reconcile/base/context.h"
-#include "tcd/reconcile/image/store_logins.h"
-
-struct copy_progress {
-    uint64_t copied_size, size; /* bytes; both may rise, and the first is never the greater */
-};
+#include "tcd/reconcile/disk/disk_commands.h"
 
 /* Valid until the next message of a node is taken. */
 struct export_progress {
@@ -41,8 +36,7 @@ void export_jobs_release(struct export_jobs *exports, const struct disk *disk, u
  * client has released it. A node cleans its export directory by itself, but keeps no login. */
 void export_jobs_collect(struct export_jobs *exports, const struct disk *disk,
                          const struct node *node);
-/* Handles EXPORTING, EXPORTED and EXPORT_FAILED. detail has no control characters. */
-void export_jobs_receive(struct export_jobs *exports, const struct disk *disk,
-                         const struct node *node, const Tccp__VmReport *report, const char *detail);
+/* Keeps what a report about a JOB_EXPORT says for the owner's next poll. */
+void export_jobs_reported(struct job *job, const struct storage_report *report);
 
 #endif

@@ -5,22 +5,15 @@
 #ifndef TCCP_TCD_POOL_MOVE_JOBS_H
 #define TCCP_TCD_POOL_MOVE_JOBS_H
 
-#include "tcd/reconcile/base/context.h"
-
-struct pool_move_jobs;
-
-/* The context owns the result. */
-struct pool_move_jobs *pool_move_jobs_new(struct reconcile_context *context);
+#include "tcd/reconcile/base/job.h"
 
 struct pool_move_progress {
-    bool has_arrived;
-    uint64_t copied_size, size;
-    char failure[CORE_DETAIL_LENGTH_MAX + 1]; /* It is told once. */
+    enum job_outcome outcome; /* of all disks together; a failure is returned once */
+    struct copy_progress copy;
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
 };
 /* pool_move_obstacle() must have none for the VM. */
-struct pool_move_progress pool_move_jobs_ask(struct pool_move_jobs *jobs, const struct vm *vm);
-/* Handles VM_EVENT_POOL_COPY. */
-void pool_move_jobs_receive(struct pool_move_jobs *jobs, const struct disk *disk,
-                            const struct node *node, const Tccp__VmReport *report);
+struct pool_move_progress pool_move_jobs_ask(struct reconcile_context *context,
+                                             const struct vm *vm);
 
 #endif

@@ -12,12 +12,6 @@
 #include "tcd/reconcile/disk/export_jobs.h"
 #include "tcd/reconcile/disk/found_labels.h"
 
-struct copy_status {
-    uint64_t generation, number; /* The number is a snapshot's, or 0 for a migration or memory. */
-    struct copy_progress progress;
-    uint64_t reported_ms, advanced_ms; /* the last report, and the last one with progress */
-};
-
 struct snapshot_jobs *snapshot_jobs_new(struct reconcile_context *context,
                                         struct found_labels *labels, struct export_jobs *exports);
 
@@ -29,14 +23,12 @@ void snapshot_jobs_assign(struct snapshot_jobs *snapshots, const struct disk *di
 void snapshot_jobs_collect(struct snapshot_jobs *snapshots, const struct disk *disk,
                            const struct node *node);
 
-/* These handle SNAPSHOT_TAKEN or SNAPSHOT_FAILED, DISK_TIDIED, and DISK_COPYING, of the VM's
- * current generation. */
-void snapshot_jobs_ended(struct snapshot_jobs *snapshots, const struct disk *disk,
-                         const struct node *node, const Tccp__VmReport *report, const char *detail);
-void snapshot_jobs_collected(struct snapshot_jobs *snapshots, const struct disk *disk,
-                             const struct node *node, const Tccp__VmReport *report);
-void snapshot_jobs_progressed(struct snapshot_jobs *snapshots, const struct disk *disk,
-                              const struct node *node, const Tccp__VmReport *report);
+/* These propose the outcome of a JOB_SNAPSHOT and of a JOB_COLLECT. */
+void snapshot_jobs_ended(struct reconcile_context *context, const struct disk *disk,
+                         const struct node *node, struct job *job,
+                         const struct storage_report *report);
+void snapshot_jobs_collected(struct reconcile_context *context, const struct disk *disk,
+                             const struct node *node, struct job *job);
 
 /* The copy that is being made, or NULL if none was reported. In a migration, the boot disk stands
  * for all local disks. */

@@ -10,15 +10,14 @@
 #ifndef TCCP_TCD_TRANSFER_JOBS_H
 #define TCCP_TCD_TRANSFER_JOBS_H
 
-#include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/disk/disk_commands.h"
 
-struct transfer_jobs *transfer_jobs_new(struct reconcile_context *context);
-
-/* These do nothing for a disk that is not moving. */
-void transfer_jobs_reconcile(struct transfer_jobs *jobs, const struct disk *disk);
-void transfer_jobs_receive(struct transfer_jobs *jobs, const struct disk *disk,
-                           const struct node *node, const Tccp__VmReport *report);
-struct copy_progress transfer_jobs_progress(const struct transfer_jobs *jobs,
+/* Does nothing for a disk that is not moving. */
+void transfer_jobs_reconcile(struct reconcile_context *context, const struct disk *disk);
+/* Acts on a report about a JOB_TRANSFER. */
+void transfer_jobs_reported(struct reconcile_context *context, const struct disk *disk,
+                            struct job *job, const struct storage_report *report);
+struct copy_progress transfer_jobs_progress(const struct reconcile_context *context,
                                             const struct disk *disk);
 
 #endif

@@ -51,6 +51,7 @@ UNIT_TCD = \
 	tests/unit/tcd/state/test_machine_snapshot \
 	tests/unit/tcd/state/test_snapshot_child \
 	tests/unit/tcd/reconcile/test_schedule \
+	tests/unit/tcd/reconcile/test_jobs \
 	tests/unit/tcd/reconcile/test_vm_disk_moves \
 	tests/unit/tcd/reconcile/test_vm_disks \
 	tests/unit/tcd/reconcile/test_vm_exports \
@@ -129,6 +130,7 @@ tests_unit_tcd_state_test_snapshot_child_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=fork
 tests_unit_tcd_state_test_snapshot_child_LDADD = tests/support/libnettest.a $(LINK_LEADER_TEST)
 tests_unit_tcd_state_test_machine_snapshot_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_schedule_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_jobs_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_reconciler_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_policy_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)
