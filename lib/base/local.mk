@@ -4,6 +4,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/arithmetic.h \
 	%D%/bytes.c %D%/bytes.h \
 	%D%/canonical.c %D%/canonical.h \
+	%D%/capability.c %D%/capability.h \
 	%D%/character.c %D%/character.h \
 	%D%/cpu_description.c %D%/cpu_description.h \
 	%D%/descriptor.h \

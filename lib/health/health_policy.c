@@ -56,22 +56,19 @@ const char *health_policy_fault(const struct health_policy *policy, bool may_mig
     return fault;
 }
 
-unsigned health_policy_version(const struct health_policy *policy)
+uint64_t health_policy_needs(const struct health_policy *policy)
 {
-    unsigned version = health_policy_is_empty(policy) ? 0 : HEALTH_VERSION_FIRST;
+    uint64_t needs = health_policy_is_empty(policy) ? 0 : CAPABILITY_HEALTH_CHECKS;
 
     for (unsigned i = 0; i < policy->rule_count; i++) {
-        const unsigned needed = health_property_version(policy->rules[i].property);
-
-        version = needed > version ? needed : version;
+        needs |= health_property_needs(policy->rules[i].property);
     }
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
-        if (health_policy_token_needs(policy, property) &&
-            health_property_version(property) > version) {
-            version = health_property_version(property);
+        if (health_policy_token_needs(policy, property)) {
+            needs |= health_property_needs(property);
         }
     }
-    return version;
+    return needs;
 }
 
 bool health_policy_token_needs(const struct health_policy *policy, enum health_property property)

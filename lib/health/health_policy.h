@@ -52,8 +52,8 @@ struct health_policy {
 bool health_policy_is_empty(const struct health_policy *policy);
 /* What is wrong with it; NULL: nothing. */
 const char *health_policy_fault(const struct health_policy *policy, bool may_migrate);
-/* The health version that its node needs; 0 where it is empty. */
-unsigned health_policy_version(const struct health_policy *policy);
+/* The capabilities that its node needs. */
+uint64_t health_policy_needs(const struct health_policy *policy);
 bool health_policy_token_needs(const struct health_policy *policy, enum health_property property);
 /* 0: neither a rule nor a token depends on the property. */
 uint32_t health_policy_period_s(const struct health_policy *policy, enum health_property property);

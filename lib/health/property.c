@@ -5,10 +5,9 @@
 static const struct {
     const char *name;
     bool is_the_hosts;
-    unsigned version;
+    uint64_t needs;
 } rows[PROPERTY_COUNT] = {
-#define X(kind, name, is_the_hosts, version, question)                                             \
-    {name, is_the_hosts, HEALTH_VERSION_##version},
+#define X(kind, name, is_the_hosts, needs, question) {name, is_the_hosts, CAPABILITY_##needs},
     HEALTH_PROPERTY_LIST(X)
 #undef X
 };
@@ -23,14 +22,14 @@ bool health_property_is_the_hosts(enum health_property property)
     return rows[property].is_the_hosts;
 }
 
-unsigned health_property_version(enum health_property property)
+uint64_t health_property_needs(enum health_property property)
 {
-    return rows[property].version;
+    return rows[property].needs;
 }
 
 bool health_property_is_usual(enum health_property property)
 {
-    return rows[property].version == HEALTH_VERSION_FIRST;
+    return rows[property].needs == CAPABILITY_HEALTH_CHECKS;
 }
 
 bool health_property_by_name(const char *name, enum health_property *ret_property)

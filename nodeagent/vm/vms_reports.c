@@ -1,4 +1,5 @@
 /* What the coordinator is told of this node's VMs. */
+#include "lib/base/capability.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/version.h"
@@ -154,6 +155,20 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
     return history;
 }
 
+/* Returns the flags and bits of the HostReport. Its versions imply the other capabilities. */
+static uint64_t own_capabilities(const struct vms *vms, const struct resources *resources)
+{
+    const struct storage *shared = vms->config.shared_storage;
+    uint64_t set = resources->has_vtpm ? CAPABILITY_VTPM : 0;
+
+    set |= vms->cpu_probe ? CAPABILITY_CPU_CHECKS : 0;
+    set |= shared && shared->driver->import ? CAPABILITY_CEPH_POOL : 0;
+    if (vms->launcher && guest_format_has(resources->guest_version, FEATURE_SETUP)) {
+        set |= CAPABILITY_DATA_DISKS | CAPABILITY_DATA_DISK_EXPORTS;
+    }
+    return set;
+}
+
 void vms_send_inventory(struct vms *vms)
 {
     if (!vms->launcher || !disk_service_search_labels(vms->disks)) {
@@ -187,7 +202,6 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
         }
     }
     message.copies = list;
-    message.lists_copies = true;
     message.labels = labels;
     message.n_labels = label_count;
     resources_read(&resources);
@@ -195,14 +209,12 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     host.cpu_count = resources.cpu_count;
     host.accelerator = protobuf_string(vms->launcher ? resources.accelerator : "none");
     host.cpu_model = protobuf_string(resources.cpu_model);
-    host.checks_cpu = vms->cpu_probe != NULL;
     host.cpu = protobuf_data(cpu_probe_result(vms->cpu_probe));
     host.version = protobuf_string(version_number());
     host.commit = protobuf_string(version_commit());
     host.guest_version = resources.guest_version;
     host.health_version = launcher_client_health_version();
     host.cpu_level = resources.cpu_level;
-    host.vtpm = resources.has_vtpm;
     host.firmwares = resources.firmwares;
     for (; vms->cards && host.n_networks < resources.network_count; host.n_networks++) {
         networks[host.n_networks] = resources.networks[host.n_networks];
@@ -211,12 +223,11 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     if (vms->config.shared_storage) {
         host.storage = protobuf_string(vms->config.storage_name);
     }
-    host.has_pool = vms->config.shared_storage && vms->config.shared_storage->driver->import;
     host.disk_space = vms->config.disk_space;
     host.unmarked = storage_watch_unmarked(vms->config.storage);
     host.drive = drive_watch_condition(vms->config.drives);
-    host.second_disks = vms->launcher && guest_format_has(resources.guest_version, FEATURE_SETUP);
-    host.disk_backups = host.second_disks;
+    capabilities_write(own_capabilities(vms, &resources), &host.base);
+    capabilities_write(CAPABILITY_LISTS_COPIES, &message.base);
     message.host = &host;
     vms->owes_inventory = false;
     uplink_send_message(&vms->uplink, TCCP__NODE_MESSAGE_KIND__VM_INVENTORY, &message.base,

@@ -98,7 +98,7 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
 
     item->guest_version = host->guest_version;
     item->cpu_level = protobuf_string(host->cpu_level ? cpu_level_name(host->cpu_level) : "");
-    item->vtpm = host->vtpm;
+    item->vtpm = node_has(node, CAPABILITY_VTPM);
     item->drive = protobuf_string(drive_condition_name(host->drive));
     item->firmwares = names;
     for (enum guest_firmware firmware = 0; firmware < FIRMWARE_COUNT; firmware++) {
@@ -115,7 +115,8 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
     item->unmarked = item->traits + item->n_traits;
     for (enum storage_role role = 0; role < STORAGE_ROLE_COUNT; role++) {
         if (host->unmarked & 1U << role) {
-            item->unmarked[item->n_unmarked++] = protobuf_string(storage_key(role, host->has_pool));
+            item->unmarked[item->n_unmarked++] =
+                protobuf_string(storage_key(role, node_has(node, CAPABILITY_CEPH_POOL)));
         }
     }
     item->networks = item->unmarked + item->n_unmarked;
@@ -141,7 +142,8 @@ static void fill_space(const struct admin *admin, Tccp__NodeStatus *item, const 
         Tccp__NodeSpace *message = &parts->messages[role];
 
         tccp__node_space__init(message);
-        message->directory = protobuf_string(storage_key(role, node->host.has_pool));
+        message->directory =
+            protobuf_string(storage_key(role, node_has(node, CAPABILITY_CEPH_POOL)));
         message->size = space.directories[role].size;
         message->free = space.directories[role].free;
         message->low = directory_space_is_low(&space.directories[role]);

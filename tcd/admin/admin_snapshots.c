@@ -64,7 +64,7 @@ static enum status taker_check(const struct admin *admin, const struct vm *vm,
     }
     /* A node that has just registered has not reported its version yet. */
     if (!vm_has_ended(vm) && vm->health.response == HEALTH_SUSPEND &&
-        node->host.health_version > 0 && !snapshots_work_in_suspension(registry, node)) {
+        node_has(node, CAPABILITY_HEALTH_CHECKS) && !snapshots_work_in_suspension(registry, node)) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
                       "until its node and the coordinator are upgraded, a suspended VM has to be "
                       "resumed or stopped first");

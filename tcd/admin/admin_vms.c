@@ -518,7 +518,7 @@ static void start_tried(void *argument, enum status status)
                                     &refusal) == STATUS_OK &&
                rescue_read(call->request->vm_start, &command, &refusal) == STATUS_OK) {
         demand = placement_demand_of(vm, NULL);
-        demand.boots_rescue = command.vm.rescue.size > 0;
+        demand.needs |= command.vm.rescue.size > 0 ? CAPABILITY_RESCUE_BOOTS : 0;
         destination =
             admin_place(call->session, call->request->vm_start->node, &demand, 0, &refusal);
         destination = place_or_repeat(call, vm, destination);

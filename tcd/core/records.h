@@ -139,7 +139,7 @@ struct registration {
     uint64_t ek_not_after_s; /* 0: not known */
     uint32_t traits;         /* that its evidence has shown */
     bool failed_isolation;   /* by a verdict on one of its VMs */
-    bool keyed_migration;    /* Its agent can key a migration with K_VM. */
+    uint64_t capabilities;   /* that its hello has stated; see node_has() */
     struct appraisal_progress progress;
     struct digest evidence;
     uint64_t registered_at_s, renewed_at_s;
@@ -176,6 +176,8 @@ struct node {
 enum node_state node_state(const struct node *node);
 /* Bits of enum host_trait. */
 uint32_t node_traits(const struct node *node);
+/* Whether the state records all of these capabilities (lib/base/capability.h) for the node. */
+bool node_has(const struct node *node, uint64_t capabilities);
 
 enum { NETWORK_CARD_COUNT_MAX = 0xffffff }; /* three bytes of a MAC, and never zero */
 
@@ -307,7 +309,7 @@ struct disk {
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
     bool shares_name;       /* another disk had its name when it came to this customer */
-    bool may_have_discards; /* Then only nodes with FEATURE_DISCARD can open its files. */
+    bool may_have_discards; /* Then a node needs CAPABILITY_READS_DISCARDS to open it. */
     enum disk_hosts hosts;
     uint64_t destination;     /* the node to which it is moving while it is detached; 0: none */
     uint64_t detach_grace_ms; /* not 0 while it is being detached; see live_detach.h */

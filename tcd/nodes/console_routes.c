@@ -13,7 +13,7 @@ static enum console_close_reason node_objection(const struct console_routes *rou
         return CONSOLE_NODE_OUT;
     }
     /* An older agent would end its connection at the first frame. */
-    if (!guest_format_has(node->host.guest_version, FEATURE_SETUP)) {
+    if (!node_has(node, CAPABILITY_CONSOLES)) {
         return CONSOLE_ABSENT;
     }
     return node_link_reaches(&routes->nodes, node->registration.id) ? CONSOLE_AGAIN

@@ -372,6 +372,7 @@ static struct command node_registered(const struct node_session *session)
 {
     const struct registration_facts *facts = &session->task->facts;
     const struct boot_state *boot = &facts->appraisal.boot;
+    const uint32_t level = registry_level(node_server_registry(session->server));
     struct command command = {.kind = COMMAND_NODE_REGISTERED, .rests = rests_of(session)};
 
     (void)snprintf(command.node_registered.node.text, sizeof command.node_registered.node.text,
@@ -385,20 +386,18 @@ static struct command node_registered(const struct node_session *session)
     command.node_registered.firmware_version = boot->firmware;
     command.node_registered.progress = progress_of_boot(boot);
     command.node_registered.evidence = session->task->evidence_digest;
-    if (registry_level(node_server_registry(session->server)) >= EK_ENDS_LEVEL) {
+    if (level >= EK_ENDS_LEVEL) {
         command.node_registered.ek_not_after_s = facts->ek_not_after_s;
     }
-    if (registry_level(node_server_registry(session->server)) >= LEVEL_HEALTH) {
+    if (level >= LEVEL_HEALTH) {
         command.node_registered.traits =
             appraisal_traits(&facts->appraisal, &session->task->in_force->bundle->root.id) |
             (uint32_t)facts->has_tpm_chip << TRAIT_HARDWARE_TPM;
     }
-    if (registry_level(node_server_registry(session->server)) < LEVEL_HOST_PROFILE) {
+    if (level < LEVEL_HOST_PROFILE) {
         command.node_registered.traits &= ~(1U << TRAIT_HOST_PROFILE); /* A renewal adds it. */
     }
-    if (registry_level(node_server_registry(session->server)) >= LEVEL_MIGRATION_KEY) {
-        command.node_registered.keyed_migration = facts->keyed_migration;
-    }
+    command.node_registered.capabilities = facts->capabilities & capabilities_at_level(level);
     return command;
 }
 

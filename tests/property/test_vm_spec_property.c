@@ -132,7 +132,7 @@ static void node_runs(unsigned node, unsigned format)
     struct command host = fixture_storage(&world.core, node, "nas", 0);
 
     host.host_reported.guest_version = format;
-    host.host_reported.vtpm = true;
+    host.host_reported.capabilities |= CAPABILITY_VTPM;
     fixture_must(&world.core, host);
 }
 

@@ -442,6 +442,8 @@ rule_only_the_edges_name_a_vm_format()
 {
     (cd "$top" && sources | grep -vE "^$(any_of "$FORMAT_EDGES tests/ fuzz/ bench/")" | xargs -r grep -l GUEST_VERSION_ |
         sed 's/$/: names a VM format; ask guest_format_has() for a feature/')
+    (cd "$top" && sources | grep '^tcd/' | xargs -r grep -lPz 'guest_format_has\([^;]*host(\.|->)guest_version,' |
+        sed 's/$/: asks a node for a feature of VMs; ask node_has() for a capability/')
 }
 
 rule_clang_format()

@@ -206,9 +206,8 @@ void owner_prepare(struct world *world, struct replica *replica)
         if (node && node->registration.live && node->host.guest_version == 0) {
             command.host_reported = (struct host_resources){
                 .guest_version =
-                    policy_host_is_old(world, host) ? FEATURE_SETUP : FEATURE_POLICY_CHANGE,
-                .second_disks = true,
-                .disk_backups = true,
+                    policy_host_is_old(world, host) ? FEATURE_SETUP : GUEST_VERSION_DISPLAY,
+                .capabilities = CAPABILITY_DATA_DISKS | CAPABILITY_DATA_DISK_EXPORTS,
                 .health_version = HEALTH_VERSION_FIRST};
             strcpy(command.host_reported.storage, disk_storage_of(host));
             registry_rest_on_node(node, &command.rests);

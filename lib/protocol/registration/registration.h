@@ -163,7 +163,7 @@ struct registration_facts {
     struct tpm_name ek_name, ak_name;
     uint64_t ek_not_after_s;          /* ek_certificate_check() */
     bool has_tpm_chip;                /* ek_certificate_is_of_chip() */
-    bool keyed_migration;             /* The node can key a migration with K_VM. */
+    uint64_t capabilities;            /* that the hello states */
     struct view ak_public;            /* TPMT_PUBLIC, for the renewals' quotes */
     struct key_pair_view trusted_key; /* TK */
     uint8_t nonce[NONCE_SIZE];        /* n_TC */

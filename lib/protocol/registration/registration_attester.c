@@ -2,6 +2,7 @@
 #include "lib/protocol/registration/registration.h"
 
 #include "lib/attest/evidence_message.h"
+#include "lib/base/capability.h"
 #include "lib/base/message.h"
 #include "lib/crypto/sign.h"
 #include "lib/crypto/x509.h"
@@ -121,7 +122,7 @@ enum status attester_begin(struct attester *attester, struct bytes *ret_hello)
         hello.bundle = protobuf_data(digest_view(&attester->bundle_digest));
     }
     hello.command_level = config->command_level;
-    hello.keyed_migration = config->role == ATTESTER_NODE;
+    capabilities_write(config->role == ATTESTER_NODE ? CAPABILITY_KEYED_MIGRATION : 0, &hello.base);
     TRY(protobuf_pack(&hello.base, REGISTRATION_MESSAGE_SIZE_MAX, &attester->hello));
     TRY(bytes_copy(bytes_view(&attester->hello), ret_hello));
     attester->state = ATTESTER_SAID_HELLO;

@@ -5,6 +5,7 @@
 #include "lib/attest/credential.h"
 #include "lib/attest/ek_certificate.h"
 #include "lib/attest/evidence_message.h"
+#include "lib/base/capability.h"
 #include "lib/base/text.h"
 #include "lib/crypto/sign.h"
 #include "lib/perimeter/manifest.h"
@@ -366,7 +367,7 @@ enum status verifier_evidence(struct verifier *verifier, struct view message,
         .ak_name = verifier->ak.name,
         .ek_not_after_s = verifier->ek_facts.not_after_s,
         .has_tpm_chip = verifier->ek_facts.is_of_chip,
-        .keyed_migration = verifier->hello->keyed_migration,
+        .capabilities = capabilities_read(&verifier->hello->base),
         .ak_public = protobuf_view(verifier->hello->ak_public),
         .trusted_key = trusted_key(verifier),
         .policy = verifier->policy,

@@ -1,6 +1,6 @@
 /*
  * What each VM format has. Only codecs and the code that negotiates a format name its number. All
- * other code asks for a feature. A node runs the format that it reports, and all earlier ones.
+ * other code asks for a feature. What a node can do is in lib/base/capability.h.
  */
 #ifndef TCCP_PROTOCOL_GUEST_FORMAT_H
 #define TCCP_PROTOCOL_GUEST_FORMAT_H
@@ -29,24 +29,15 @@ enum guest_feature {
     FEATURE_SUSPEND = GUEST_VERSION_DISPLAY,         /* memory that can be saved to its boot disk */
     FEATURE_TOKENS = GUEST_VERSION_DISPLAY,          /* a token port, if its policy asks for one */
     FEATURE_VTPM = GUEST_VERSION_DISPLAY,            /* a TPM, if its launch asks for one */
-    /* Nodes that know this format also run VMs of any format from before a rotation. */
-    FEATURE_EPOCH = GUEST_VERSION_DISPLAY,
-    /* They also verify an owner's policy change, for VMs of format 2 as well. */
-    FEATURE_POLICY_CHANGE = GUEST_VERSION_DISPLAY,
     /* Every node that runs this format can key a migration with K_VM, and so has to. */
     FEATURE_KEYED_MIGRATION_ONLY = GUEST_VERSION_INTEGRITY,
     /* The disk engine authenticates its ephemeral disk, and copies it at a migration. */
     FEATURE_EPHEMERAL_STORE = GUEST_VERSION_INTEGRITY,
-    FEATURE_OPTIONS = GUEST_VERSION_INTEGRITY, /* machine options other than the vTPM */
-    FEATURE_SPREAD = GUEST_VERSION_INTEGRITY,  /* nodes can parse a policy that names a group */
-    /* Nodes that know this format apply new SSH keys and user data, to VMs from format 2 on. */
-    FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY,
-    FEATURE_OWNER_LIST = GUEST_VERSION_INTEGRITY,   /* Likewise, they verify owner lists. */
-    FEATURE_CLOCK = GUEST_VERSION_INTEGRITY,        /* a script that sets the clock after a pause */
+    FEATURE_OPTIONS = GUEST_VERSION_INTEGRITY,     /* machine options other than the vTPM */
+    FEATURE_SPREAD = GUEST_VERSION_INTEGRITY,      /* nodes can parse a policy that names a group */
+    FEATURE_BOOT_CHANGE = GUEST_VERSION_INTEGRITY, /* it applies new SSH keys and user data */
+    FEATURE_CLOCK = GUEST_VERSION_INTEGRITY,       /* a script that sets the clock after a pause */
     FEATURE_TOKEN_ISSUER = GUEST_VERSION_INTEGRITY, /* nodes can parse a policy that names one */
-    FEATURE_RESCUE = GUEST_VERSION_INTEGRITY,       /* nodes boot rescue images, from format 2 on */
-    FEATURE_UNPLUG = GUEST_VERSION_INTEGRITY,       /* nodes detach disks from any running VM */
-    FEATURE_BACKUPS = GUEST_VERSION_INTEGRITY,      /* nodes upload backups of any VM */
     /* Its launch came at a command level at which closed members record suspected rollbacks. */
     FEATURE_ROLLBACK_RECORD = GUEST_VERSION_INTEGRITY,
 };

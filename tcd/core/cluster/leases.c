@@ -107,7 +107,7 @@ static void registration_fill(struct registry *registry, struct registration *re
         .firmware_version = command->node_registered.firmware_version,
         .ek_not_after_s = command->node_registered.ek_not_after_s,
         .traits = command->node_registered.traits,
-        .keyed_migration = command->node_registered.keyed_migration,
+        .capabilities = command->node_registered.capabilities,
         .progress = command->node_registered.progress,
         .evidence = command->node_registered.evidence,
         .registered_at_s = registry->time_s,

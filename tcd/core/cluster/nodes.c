@@ -339,6 +339,14 @@ enum refusal_code host_report(struct registry *registry, const struct command *c
     return REFUSAL_NONE;
 }
 
+bool node_has(const struct node *node, uint64_t capabilities)
+{
+    const struct host_resources *host = &node->host;
+    const uint64_t rest = capabilities & ~(host->capabilities | node->registration.capabilities);
+
+    return !rest || !(rest & ~capabilities_of_versions(host->guest_version, host->health_version));
+}
+
 void node_release(const struct registry *registry, struct node *node)
 {
     node_stand(registry, node, NODE_GOOD, "", "");

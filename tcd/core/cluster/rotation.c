@@ -32,7 +32,7 @@ const struct node *rotation_outdated_node(const struct registry *registry)
 
     while ((node = table_next(&registry->nodes, &cursor))) {
         if (node->vm_count > 0 && node->standing != NODE_REVOKED &&
-            !guest_format_has(node->host.guest_version, FEATURE_EPOCH)) {
+            !node_has(node, CAPABILITY_EARLIER_EPOCHS)) {
             return node;
         }
     }

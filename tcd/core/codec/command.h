@@ -11,6 +11,7 @@
 #define TCCP_CORE_COMMAND_H
 
 #include "lib/attest/tpm_structures.h"
+#include "lib/base/capability.h"
 #include "lib/base/firewall.h"
 #include "lib/base/ip_range.h"
 #include "lib/base/refusal.h"
@@ -239,15 +240,11 @@ struct host_resources {
     struct core_name *networks;
     char storage[NAME_LENGTH_MAX + 1]; /* the name of its shared folder */
     uint64_t disk_space;               /* bytes for its local disks together; 0: not counted */
-    bool second_disks;                 /* from LEVEL_SECOND_DISKS on: it runs VMs that have some */
-    bool vtpm;                         /* from LEVEL_VTPM on: it runs VMs that have one */
-    bool disk_backups;                 /* from LEVEL_DISK_BACKUPS on: it imports and exports them */
+    uint64_t capabilities;             /* its flags and bits; see node_has() */
     uint32_t health_version;           /* from LEVEL_HEALTH on */
     uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
     uint32_t drive;                    /* from LEVEL_DRIVES on; enum drive_condition */
-    bool has_pool;                     /* from LEVEL_POOL_MOVES on: `storage` is a Ceph pool */
     /* From LEVEL_CPU_RECORDS on. A node that checks CPUs may not know its own yet. */
-    bool checks_cpu;
     struct cpu_reference cpu;
     /* From LEVEL_NODE_VERSIONS on. */
     char version[CORE_VERSION_LENGTH_MAX + 1], commit[CORE_VERSION_LENGTH_MAX + 1];
@@ -585,7 +582,7 @@ struct command {
             uint64_t firmware_version;
             uint64_t ek_not_after_s; /* 0: not known */
             uint32_t traits;         /* that its evidence has shown: bits of enum host_trait */
-            bool keyed_migration;    /* from LEVEL_MIGRATION_KEY on */
+            uint64_t capabilities;   /* that its hello has stated */
             struct appraisal_progress progress;
             struct digest evidence;
         } node_registered;

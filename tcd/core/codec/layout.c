@@ -40,6 +40,12 @@ static enum status read_value(const struct field *field, const void *source, voi
     case FIELD_FLAG:
         *(bool *)member = *(const protobuf_c_boolean *)source;
         break;
+    case FIELD_BIT:
+        *(uint64_t *)member |= *(const protobuf_c_boolean *)source ? field->max : 0;
+        break;
+    case FIELD_BITS:
+        *(uint64_t *)member |= *(const uint64_t *)source;
+        return malformed_unless((*(const uint64_t *)source & ~field->max) == 0);
     case FIELD_U32:
         *(uint32_t *)member = *(const uint32_t *)source;
         return malformed_unless(within(field, *(uint32_t *)member));
@@ -159,6 +165,12 @@ __attribute__((always_inline)) static inline enum status write_value(const struc
     switch (field->kind) {
     case FIELD_FLAG:
         *(protobuf_c_boolean *)target = *(const bool *)member;
+        break;
+    case FIELD_BIT:
+        *(protobuf_c_boolean *)target = (*(const uint64_t *)member & field->max) != 0;
+        break;
+    case FIELD_BITS:
+        *(uint64_t *)target = *(const uint64_t *)member & field->max;
         break;
     case FIELD_U32:
         *(uint32_t *)target = *(const uint32_t *)member;

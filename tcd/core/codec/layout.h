@@ -10,6 +10,8 @@
 /* What the member of the struct is, and what min and max bound. */
 enum field_kind {
     FIELD_FLAG,            /* bool */
+    FIELD_BIT,             /* uint64_t; the message has a bool for the bit `max` */
+    FIELD_BITS,            /* uint64_t; the message has the bits `max` */
     FIELD_U32,             /* uint32_t; its value */
     FIELD_U64,             /* uint64_t; its value */
     FIELD_ENUM,            /* an index into `values`, up to max */

@@ -47,6 +47,9 @@
     ROW(f, _Generic(OURS(m), bool: (protobuf_c_boolean)0, uint32_t: 0U, uint64_t: UINT64_C(0)),    \
         m, OURS(m), _Generic(OURS(m), bool: FIELD_FLAG, uint32_t: FIELD_U32, uint64_t: FIELD_U64), \
         .min = (least), .max = (most))
+/* A set of bits, of which several fields each hold some. */
+#define BIT(f, m, bit) ROW(f, protobuf_c_boolean, m, uint64_t, FIELD_BIT, .max = (bit))
+#define BITS(f, m, bits) ROW(f, uint64_t, m, uint64_t, FIELD_BITS, .max = (bits))
 #define ENUM(f, m, table)                                                                          \
     ROW(f, uint32_t, m, uint32_t, FIELD_ENUM, .values = (table), .max = ARRAY_SIZE(table) - 1)
 

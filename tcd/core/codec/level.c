@@ -184,6 +184,7 @@ static const struct later {
           [250 /* keyed_migration */] = 8,
           [20 /* traits */] = 5),
     LATER(host_resources,
+          [760 /* capabilities */] = 9,
           [5 /* guest_version */] = 4,
           [6 /* cpu_level */] = 4,
           [7 /* firmwares */] = 4,
@@ -361,6 +362,17 @@ static uint32_t level_of_format(uint32_t version)
     return version >= GUEST_VERSION_INTEGRITY ? LEVEL_INTEGRITY : LEVEL_FIRST;
 }
 
+/* Returns 0 for a set with an unknown capability. */
+static uint32_t level_of_capabilities(uint64_t set)
+{
+    for (uint32_t level = LEVEL_FIRST; level <= LEVEL_LATEST; level++) {
+        if ((set & ~capabilities_at_level(level)) == 0) {
+            return level;
+        }
+    }
+    return 0;
+}
+
 /* Of values beyond a limit that has widened. */
 static uint32_t limits_level(const ProtobufCMessage *message)
 {
@@ -371,6 +383,9 @@ static uint32_t limits_level(const ProtobufCMessage *message)
     }
     if (message->descriptor == &tccp__log__guest_traits__descriptor) {
         return level_of_format(((const Tccp__Log__GuestTraits *)message)->guest_version);
+    }
+    if (message->descriptor == &tccp__log__host_resources__descriptor) {
+        return level_of_capabilities(((const Tccp__Log__HostResources *)message)->capabilities);
     }
     if (message->descriptor == &tccp__log__vm_policy__descriptor) {
         return level_of_after(((const Tccp__Log__VmPolicy *)message)->after_ms);

@@ -31,7 +31,6 @@ enum {
     LEVEL_ROTATION = 7,       /* the seed can be replaced */
     LEVEL_SUSPEND = 7,        /* VMs can be suspended to disk */
     LEVEL_MAX_PAUSE = 7,      /* a policy can bound the pause of a migration */
-    LEVEL_VTPM = 7,           /* VMs with a TPM */
     LEVEL_POLICY_CHANGES = 7, /* owners change the policies of stopped VMs */
     LEVEL_AUDIT_PRUNING = 8,  /* audit entries can be pruned, and backups hold the newest ones */
     LEVEL_ROLLBACKS = 8,      /* closed members record that they may have been rolled back */
@@ -52,7 +51,6 @@ enum {
     LEVEL_NODE_VERSIONS = 8,  /* the version and commit of each agent */
     LEVEL_DRIVES = 8,         /* nodes report failed drives and degraded mirrors */
     LEVEL_SEAL_COUNTER = 8,   /* closed members retire old copies of the seed */
-    LEVEL_MIGRATION_KEY = 8,  /* which agents can key a migration with K_VM */
     LEVEL_BOOT_CHANGES = 8,   /* owners change SSH keys and user data */
     LEVEL_OWNER_LISTS = 8,    /* owners change, and customers replace their keys */
     LEVEL_TOKEN_ISSUER = 8,   /* an owner can choose the issuer of a VM's tokens */

@@ -75,9 +75,8 @@ static bool host_is_empty(const void *part)
 
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
-           !host->storage[0] && !host->disk_space && !host->second_disks && !host->disk_backups &&
-           !host->health_version && !host->unmarked && !host->vtpm && !host->checks_cpu &&
-           !host->drive && !host->has_pool && !host->version[0] && !host->commit[0];
+           !host->storage[0] && !host->disk_space && !host->capabilities && !host->health_version &&
+           !host->unmarked && !host->drive && !host->version[0] && !host->commit[0];
 }
 
 static bool lost_is_empty(const void *lost)
@@ -225,12 +224,13 @@ static LAYOUT(host_resources, struct host_resources,
     NAME_LIST(networks, networks, network_count, CORE_HOST_NETWORK_COUNT_MAX),
     TEXT(storage, storage),
     VALUE(disk_space, disk_space),
-    VALUE(second_disks, second_disks),
-    VALUE(disk_backups, disk_backups),
-    VALUE(vtpm, vtpm),
     VALUE(health_version, health_version),
-    VALUE(checks_cpu, checks_cpu),
-    VALUE(has_pool, has_pool),
+    BIT(second_disks, capabilities, CAPABILITY_DATA_DISKS),
+    BIT(disk_backups, capabilities, CAPABILITY_DATA_DISK_EXPORTS),
+    BIT(vtpm, capabilities, CAPABILITY_VTPM),
+    BIT(checks_cpu, capabilities, CAPABILITY_CPU_CHECKS),
+    BIT(has_pool, capabilities, CAPABILITY_CEPH_POOL),
+    BITS(capabilities, capabilities, CAPABILITY_BITS),
     TEXT(version, version),
     TEXT(commit, commit),
     VALUE_IN(drive, drive, 0, DRIVE_CONDITION_COUNT - 1),
@@ -543,7 +543,7 @@ BODY(NODE_REGISTERED, node_registered,
     OPTIONAL_PART(progress, node_registered.progress, appraisal_progress, NULL),
     DIGEST(evidence, node_registered.evidence),
     VALUE(ek_not_after_s, node_registered.ek_not_after_s),
-    VALUE(keyed_migration, node_registered.keyed_migration),
+    BIT(keyed_migration, node_registered.capabilities, CAPABILITY_KEYED_MIGRATION),
     VALUE_IN(traits, node_registered.traits, 0, TRAITS_ALL));
 BODY(RENEWAL_BATCH, renewal_batch,
     PART_LIST(renewals, renewal_batch.items, renewal_batch.count, renewal, 1, RENEWAL_COUNT_MAX));
@@ -994,7 +994,7 @@ LAYOUT_OF(registration, tccp__log__node_record, struct registration,
     VALUE(ek_not_after_s, ek_not_after_s),
     VALUE_IN(traits, traits, 0, TRAITS_ALL),
     VALUE(failed_isolation, failed_isolation),
-    VALUE(keyed_migration, keyed_migration),
+    BIT(keyed_migration, capabilities, CAPABILITY_KEYED_MIGRATION),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
     DIGEST(evidence, evidence),
     VALUE(registered_at_s, registered_at_s),

@@ -23,12 +23,6 @@ static const char *destination_obstacle(const struct disk *disk, const struct no
     return NULL;
 }
 
-/* Agents learned this in the release that brought the ephemeral disk engine. */
-static bool moves_disks(const struct node *node)
-{
-    return guest_format_has(node->host.guest_version, FEATURE_EPHEMERAL_STORE);
-}
-
 const char *detached_move_obstacle(const struct registry *registry, const struct disk *disk,
                                    uint64_t destination)
 {
@@ -38,7 +32,8 @@ const char *detached_move_obstacle(const struct registry *registry, const struct
     if (!from || !disk_is_in_reach(disk, from)) {
         return "the disk's node is not in service: ask the operator to bring it back";
     }
-    if (to && !(moves_disks(from) && moves_disks(to))) {
+    if (to &&
+        !(node_has(from, CAPABILITY_DETACHED_MOVES) && node_has(to, CAPABILITY_DETACHED_MOVES))) {
         return "the operator has to upgrade the nodes of the disk and of the VM first";
     }
     return destination_obstacle(disk, to);

@@ -21,7 +21,8 @@ bool disk_is_in_reach(const struct disk *disk, const struct node *node)
     const enum storage_role role = disk_is_local(disk) ? STORAGE_LOCAL : STORAGE_SHARED;
 
     return may_ever_reach(disk, node) && node->standing == NODE_GOOD && node->registration.live &&
-           (node->host.unmarked & 1U << role) == 0 && (!disk->is_data || node->host.second_disks);
+           (node->host.unmarked & 1U << role) == 0 &&
+           (!disk->is_data || node_has(node, CAPABILITY_DATA_DISKS));
 }
 
 const struct node *disk_find_node(const struct registry *registry, const struct disk *disk,
@@ -42,11 +43,9 @@ const struct node *disk_find_node(const struct registry *registry, const struct 
     return NULL;
 }
 
-/* Agents learned to keep files in the release that brought discards. */
 static bool would_erase(const struct disk *disk, const struct node *node)
 {
-    return may_ever_reach(disk, node) &&
-           !guest_format_has(node->host.guest_version, FEATURE_DISCARD);
+    return may_ever_reach(disk, node) && !node_has(node, CAPABILITY_KEEPS_DELETED_FILES);
 }
 
 bool disk_can_be_kept(const struct registry *registry, const struct disk *disk)

@@ -158,7 +158,7 @@ static bool runs_on(const struct vm *vm, const struct node *node)
 bool snapshots_work_in_suspension(const struct registry *registry, const struct node *node)
 {
     return registry_level(registry) >= LEVEL_EXAMINATION &&
-           node->host.health_version >= HEALTH_VERSION_SNAPSHOTS;
+           node_has(node, CAPABILITY_SUSPENDED_SNAPSHOTS);
 }
 
 /* Only QEMU is frozen: the disk engine can copy as it does for a guest that runs. */
@@ -415,7 +415,8 @@ static enum refusal_code find_joint(struct registry *registry, const struct comm
     if (count != 1 + command->vm.disk_count) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "not all those disks are attached to it");
     }
-    if (!vm_has_ended(vm) && !node_find(registry, vm->owner.node)->host.disk_backups) {
+    if (!vm_has_ended(vm) &&
+        !node_has(node_find(registry, vm->owner.node), CAPABILITY_DATA_DISK_EXPORTS)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release that takes no snapshots of one instant: stop "
                             "the VM first");

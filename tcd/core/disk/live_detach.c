@@ -48,8 +48,7 @@ static enum refusal_code check_request(struct registry *registry, const struct d
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its machine type, q35, cannot release a disk while it runs");
     }
-    if (!guest_format_has(node_find(registry, vm->owner.node)->host.guest_version,
-                          FEATURE_UNPLUG)) {
+    if (!node_has(node_find(registry, vm->owner.node), CAPABILITY_LIVE_DETACH)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its node runs a release that cannot detach a disk from a running VM");
     }

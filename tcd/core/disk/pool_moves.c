@@ -39,8 +39,7 @@ const char *pool_move_obstacle(const struct registry *registry, const struct vm 
     if (!node || !disk_is_in_reach(&vm->disk, node)) {
         return "its node is not in service: ask the operator to bring it back";
     }
-    if (!node->host.storage[0] ||
-        !guest_format_has(node->host.guest_version, FEATURE_EPHEMERAL_STORE)) {
+    if (!node->host.storage[0] || !node_has(node, CAPABILITY_POOL_MOVES)) {
         return "its node has no Ceph pool: ask the operator for one";
     }
     for (unsigned i = 0; i < vm->disk_count && !obstacle; i++) {

@@ -72,7 +72,8 @@ static enum refusal_code check_vm(struct registry *registry, const struct vm *vm
         return state_refuse(registry, REFUSAL_LIMIT, "a VM has %d second disks at most: detach one",
                             SECOND_DISK_COUNT_MAX);
     }
-    if (is_bound_to_node(vm) && !node_find(registry, vm->owner.node)->host.second_disks) {
+    if (is_bound_to_node(vm) &&
+        !node_has(node_find(registry, vm->owner.node), CAPABILITY_DATA_DISKS)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release without second disks");
     }
@@ -335,7 +336,7 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
                             "the VM has a disk named %s: detach that first", disk->name.text);
     }
     if (disk->origin.size > 0 && is_bound_to_node(vm) &&
-        !node_find(registry, vm->owner.node)->host.disk_backups) {
+        !node_has(node_find(registry, vm->owner.node), CAPABILITY_DATA_DISK_EXPORTS)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "its node is of a release without second disks in backups");
     }
@@ -346,8 +347,7 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
                             "copy its data to a new disk");
     }
     if (disk->may_have_discards && is_bound_to_node(vm) &&
-        !guest_format_has(node_find(registry, vm->owner.node)->host.guest_version,
-                          FEATURE_DISCARD)) {
+        !node_has(node_find(registry, vm->owner.node), CAPABILITY_READS_DISCARDS)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT,
                             "the disk was used by a VM of format 3, and this VM's node cannot read "
                             "it until the operator upgrades the node");

@@ -192,7 +192,7 @@ const struct node *vm_backups_node(const struct registry *registry, const struct
 {
     const struct node *node = trusted_holder(registry, vm);
 
-    return node && guest_format_has(node->host.guest_version, FEATURE_BACKUPS) ? node : NULL;
+    return node && node_has(node, CAPABILITY_SCHEDULED_BACKUPS) ? node : NULL;
 }
 
 static const char *disk_obstacle(const struct disk *disk)

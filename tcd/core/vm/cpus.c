@@ -82,14 +82,15 @@ void vm_cpu_grant(struct registry *registry, struct vm *vm, const struct node *n
     const bool boots = vm->granted_generation < vm->start_generation && !suspension_is_saved(vm);
 
     /* An older node gives the guest all features that it has, and does not report them. */
-    if (boots || !node->host.checks_cpu) {
+    if (boots || !node_has(node, CAPABILITY_CPU_CHECKS)) {
         cpu_reference_clear(registry, &vm->cpu);
     }
 }
 
 struct view vm_cpu_for_order(const struct vm *vm, const struct node *node)
 {
-    return node->host.checks_cpu && (vm->state == VM_MIGRATING || suspension_is_saved(vm))
+    return node_has(node, CAPABILITY_CPU_CHECKS) &&
+                   (vm->state == VM_MIGRATING || suspension_is_saved(vm))
                ? vm->cpu.description
                : (struct view){0};
 }

@@ -13,6 +13,13 @@
 #include <stdio.h>
 #include <string.h>
 
+static uint64_t needs_of(const struct guest_traits *traits, unsigned data_disk_count)
+{
+    return (data_disk_count > 0 ? CAPABILITY_DATA_DISKS : 0) |
+           (traits->image_has_disks ? CAPABILITY_DATA_DISK_EXPORTS : 0) |
+           (traits->vtpm ? CAPABILITY_VTPM : 0);
+}
+
 struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on)
 {
     struct placement_demand demand = {.policy = &vm->policy,
@@ -23,15 +30,13 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
                                       .runs_on = runs_on,
                                       .suspended = suspension_is_saved(vm) ? vm : NULL,
                                       .guest_version = vm->guest_version,
-                                      .is_of_earlier_epoch = vm->epoch != 0,
-                                      .has_policy_change = vm->policy_number != 0,
-                                      .has_boot_change = vm->has_changed_boot_data,
                                       .platform = vm->guest.traits.platform,
                                       .network_count = vm->guest.card_count,
-                                      .has_second_disks = vm_data_disk_count(vm) > 0,
-                                      .has_vtpm = vm->guest.traits.vtpm,
-                                      .is_of_backup = vm->guest.traits.image_has_disks};
+                                      .needs = needs_of(&vm->guest.traits, vm_data_disk_count(vm))};
 
+    demand.needs |= vm->epoch != 0 ? CAPABILITY_EARLIER_EPOCHS : 0;
+    demand.needs |= vm->policy_number != 0 ? CAPABILITY_POLICY_CHANGES : 0;
+    demand.needs |= vm->has_changed_boot_data ? CAPABILITY_BOOT_CHANGES : 0;
     if (runs_on || demand.suspended) {
         demand.cpu = vm->cpu;
     }
@@ -39,8 +44,8 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
         demand.networks[i] = vm->guest.cards[i].network.text;
     }
     for (unsigned i = 0; i < vm->disk_count; i++) {
-        demand.is_of_backup |= vm->disks[i]->origin.size > 0;
-        demand.has_discards |= vm->disks[i]->may_have_discards;
+        demand.needs |= vm->disks[i]->origin.size > 0 ? CAPABILITY_DATA_DISK_EXPORTS : 0;
+        demand.needs |= vm->disks[i]->may_have_discards ? CAPABILITY_READS_DISCARDS : 0;
     }
     if (vm_disk_is_local(vm) && runs_on) {
         demand.moving = vm;
@@ -62,18 +67,16 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
 struct placement_demand placement_demand_of_launch(const struct command *launch)
 {
     const struct guest_launch *guest = &launch->launch_authorized.guest;
-    struct placement_demand demand = {.policy = &launch->launch_authorized.policy,
-                                      .customer = launch->launch_authorized.customer,
-                                      .memory_size = launch->launch_authorized.memory_size,
-                                      .vcpu_count = launch->launch_authorized.vcpu_count,
-                                      .guest_version = guest_launch_version(guest),
-                                      .platform = guest->traits.platform,
-                                      .network_count = guest->network_count,
-                                      .new_disk_size =
-                                          guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
-                                      .has_second_disks = launch->launch_authorized.disk_count > 0,
-                                      .has_vtpm = guest->traits.vtpm,
-                                      .is_of_backup = guest->traits.image_has_disks};
+    struct placement_demand demand = {
+        .policy = &launch->launch_authorized.policy,
+        .customer = launch->launch_authorized.customer,
+        .memory_size = launch->launch_authorized.memory_size,
+        .vcpu_count = launch->launch_authorized.vcpu_count,
+        .guest_version = guest_launch_version(guest),
+        .platform = guest->traits.platform,
+        .network_count = guest->network_count,
+        .new_disk_size = guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
+        .needs = needs_of(&guest->traits, launch->launch_authorized.disk_count)};
 
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = guest->networks[i].text;
@@ -163,28 +166,27 @@ static const char *lacking_network(const struct host_resources *host,
     return NULL;
 }
 
-static enum objection guest_objection(const struct host_resources *host,
+static enum objection guest_objection(const struct node *node,
                                       const struct placement_demand *demand)
 {
+    const uint64_t with_own_objection =
+        CAPABILITY_DATA_DISKS | CAPABILITY_DATA_DISK_EXPORTS | CAPABILITY_VTPM;
+    const struct host_resources *host = &node->host;
+
     if (!guest_format_has(demand->guest_version, FEATURE_SETUP)) {
         return OBJECTION_NONE;
     }
     if (host->guest_version < demand->guest_version ||
-        (demand->is_of_earlier_epoch && !guest_format_has(host->guest_version, FEATURE_EPOCH)) ||
-        (demand->has_policy_change &&
-         !guest_format_has(host->guest_version, FEATURE_POLICY_CHANGE)) ||
-        (demand->has_boot_change && !guest_format_has(host->guest_version, FEATURE_BOOT_CHANGE)) ||
-        (demand->boots_rescue && !guest_format_has(host->guest_version, FEATURE_RESCUE)) ||
-        (demand->has_discards && !guest_format_has(host->guest_version, FEATURE_DISCARD))) {
+        !node_has(node, demand->needs & ~with_own_objection)) {
         return OBJECTION_RELEASE;
     }
-    if (demand->has_second_disks && !host->second_disks) {
+    if (!node_has(node, demand->needs & CAPABILITY_DATA_DISKS)) {
         return OBJECTION_SECOND_DISKS;
     }
-    if (demand->is_of_backup && !host->disk_backups) {
+    if (!node_has(node, demand->needs & CAPABILITY_DATA_DISK_EXPORTS)) {
         return OBJECTION_DISK_BACKUPS;
     }
-    if (host->health_version < health_policy_version(&demand->policy->health)) {
+    if (!node_has(node, health_policy_needs(&demand->policy->health))) {
         return OBJECTION_HEALTH;
     }
     /* The BIOS comes with QEMU. */
@@ -192,7 +194,7 @@ static enum objection guest_objection(const struct host_resources *host,
         (host->firmwares & 1U << demand->platform.firmware) == 0) {
         return OBJECTION_FIRMWARE;
     }
-    if (demand->has_vtpm && !host->vtpm) {
+    if (!node_has(node, demand->needs & CAPABILITY_VTPM)) {
         return OBJECTION_VTPM;
     }
     if (host->cpu_level < demand->platform.cpu) {
@@ -205,7 +207,7 @@ bool placement_suits(const struct node *node, const struct placement_demand *dem
 {
     return placement_allows(node, demand->policy) == REFUSAL_NONE &&
            strcmp(node->host.accelerator, "none") != 0 &&
-           guest_objection(&node->host, demand) == OBJECTION_NONE;
+           guest_objection(node, demand) == OBJECTION_NONE;
 }
 
 static uint64_t left_of(uint64_t size, uint64_t taken)
@@ -290,7 +292,7 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (node->host.drive == DRIVE_FAILED) {
         return OBJECTION_DRIVE;
     }
-    if ((objection = guest_objection(&node->host, demand)) != OBJECTION_NONE) {
+    if ((objection = guest_objection(node, demand)) != OBJECTION_NONE) {
         return objection;
     }
     if (demand->storage && strcmp(node->host.storage, demand->storage) != 0) {
@@ -331,7 +333,7 @@ static bool has_cpus(const struct node *node, const struct placement_demand *dem
 /* A node that does not know its CPU yet may refuse the guest. An older one may crash it. */
 static int cpu_certainty(const struct node *node)
 {
-    return node->host.checks_cpu + (node->host.cpu.description.size > 0);
+    return node_has(node, CAPABILITY_CPU_CHECKS) + (node->host.cpu.description.size > 0);
 }
 
 static bool is_better(const struct node *node, const struct node *best,
@@ -377,7 +379,7 @@ bool placement_is_for_old_node(const struct registry *registry,
     plain.guest_version = 0;
     plain.new_disk_size = 0;
     while ((node = registry_node_next(registry, &cursor))) {
-        if ((!only || node == only) && guest_objection(&node->host, demand) == OBJECTION_RELEASE &&
+        if ((!only || node == only) && guest_objection(node, demand) == OBJECTION_RELEASE &&
             placement_objection(registry, node, &plain) == OBJECTION_NONE) {
             return true;
         }

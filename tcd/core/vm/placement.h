@@ -26,13 +26,7 @@ struct placement_demand {
     /* The VM whose local disks move along, and their bytes with those of their snapshots. */
     const struct vm *moving;
     uint64_t moving_size;
-    bool has_vtpm;
-    bool has_second_disks;
-    bool is_of_earlier_epoch;
-    bool has_policy_change, has_boot_change;
-    bool boots_rescue;
-    bool has_discards; /* A VM of a later format may have used one of its disks. */
-    bool is_of_backup; /* its image names second disks, or one that it has began as such a one */
+    uint64_t needs; /* the capabilities that its node must have, besides those for its policy */
 };
 /* Both point into what they are made of. */
 struct placement_demand placement_demand_of_launch(const struct command *launch);

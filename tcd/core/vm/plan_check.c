@@ -126,9 +126,9 @@ static struct placement_demand demand_of(const struct plan_check *plan,
     demand.suspended = NULL;
     demand.cpu = (struct cpu_reference){0};
     demand.policy = &planned->policy;
-    demand.has_policy_change |= planned->changes_policy;
-    demand.has_boot_change |= planned->changes_boot_data;
-    demand.has_second_disks |= planned->added_disk_count > 0;
+    demand.needs |= planned->changes_policy ? CAPABILITY_POLICY_CHANGES : 0;
+    demand.needs |= planned->changes_boot_data ? CAPABILITY_BOOT_CHANGES : 0;
+    demand.needs |= planned->added_disk_count > 0 ? CAPABILITY_DATA_DISKS : 0;
     demand.network_count = planned->network_count;
     for (unsigned i = 0; i < planned->network_count; i++) {
         demand.networks[i] = planned->networks[i].text;

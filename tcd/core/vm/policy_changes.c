@@ -56,7 +56,7 @@ static enum status check_rights(const struct registry *registry, const struct vm
 static enum status check_nodes(const struct registry *registry, const struct vm *vm,
                                bool has_boot_data, struct refusal *ret_refusal)
 {
-    const enum guest_feature needed = has_boot_data ? FEATURE_BOOT_CHANGE : FEATURE_POLICY_CHANGE;
+    const uint64_t needed = has_boot_data ? CAPABILITY_BOOT_CHANGES : CAPABILITY_POLICY_CHANGES;
     const struct node *node;
     size_t cursor = 0;
 
@@ -69,7 +69,7 @@ static enum status check_nodes(const struct registry *registry, const struct vm 
                 ? node->id == vm->disk.node
                 : !vm_disk_lasts(vm) || strcmp(node->host.storage, vm->disk.storage) == 0;
 
-        if (has_disk && guest_format_has(node->host.guest_version, needed)) {
+        if (has_disk && node_has(node, needed)) {
             return STATUS_OK;
         }
     }

@@ -162,7 +162,7 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
 
     TRY_VERDICT(rescue_run_check_start(registry, vm, command));
     TRY_VERDICT(rollback_check_start(registry, vm));
-    demand.boots_rescue = command->vm.rescue.size > 0;
+    demand.needs |= command->vm.rescue.size > 0 ? CAPABILITY_RESCUE_BOOTS : 0;
     if (vm->forgotten_policy_number != 0) {
         return state_refuse(registry, REFUSAL_POLICY_OUTDATED,
                             "the coordinator's recovery has forgotten it");

@@ -45,8 +45,7 @@ static const struct node *find_exporter(struct export_jobs *exports, const struc
     const struct node *node = snapshots_holder(context_registry(exports->context), disk,
                                                last ? last->attempt.node : disk->vm->owner.node);
 
-    return node && guest_format_has(node->host.guest_version, FEATURE_SETUP) &&
-                   context_reaches(exports->context, node)
+    return node && node_has(node, CAPABILITY_EXPORTS) && context_reaches(exports->context, node)
                ? node
                : NULL;
 }

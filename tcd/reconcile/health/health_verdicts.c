@@ -103,15 +103,10 @@ static const struct {
     [PROPERTY_COVERT] = {keep_details, true},
 };
 
-static bool is_too_old(const struct node *node, enum health_property property)
-{
-    return node->host.health_version < health_property_version(property);
-}
-
 bool health_verdicts_need_node(const struct node *owner, enum health_property property)
 {
     return properties[property].is_measured && owner->standing == NODE_GOOD &&
-           !is_too_old(owner, property);
+           node_has(owner, health_property_needs(property));
 }
 
 static enum health_finding why_unmeasured(const struct node *node, enum health_property property)
@@ -119,7 +114,7 @@ static enum health_finding why_unmeasured(const struct node *node, enum health_p
     if (node->standing != NODE_GOOD) {
         return FOUND_NODE_NOT_BELIEVED;
     }
-    return is_too_old(node, property) ? FOUND_NODE_TOO_OLD : FOUND_NO_ANSWER;
+    return node_has(node, health_property_needs(property)) ? FOUND_NO_ANSWER : FOUND_NODE_TOO_OLD;
 }
 
 void health_verdicts_make(const struct registry *registry, const struct vm *vm,

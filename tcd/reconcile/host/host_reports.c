@@ -89,10 +89,9 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            known->guest_version == host->guest_version && known->cpu_level == host->cpu_level &&
            known->firmwares == host->firmwares && known->network_count == host->network_count &&
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
-           known->second_disks == host->second_disks && known->disk_backups == host->disk_backups &&
+           known->capabilities == host->capabilities &&
            known->health_version == host->health_version && known->unmarked == host->unmarked &&
-           known->drive == host->drive && known->vtpm == host->vtpm &&
-           known->checks_cpu == host->checks_cpu && known->has_pool == host->has_pool &&
+           known->drive == host->drive &&
            view_equal(known->cpu.description, host->cpu.description) &&
            strcmp(known->version, host->version) == 0 && strcmp(known->commit, host->commit) == 0 &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
@@ -102,7 +101,6 @@ static bool is_known(const struct node *node, const struct host_resources *host)
 static struct host_resources at_level(struct host_resources host, uint32_t level)
 {
     if (level < LEVEL_CPU_RECORDS) {
-        host.checks_cpu = false;
         host.cpu = (struct cpu_reference){0};
     }
     if (level < LEVEL_NODE_VERSIONS) {
@@ -123,10 +121,7 @@ static struct host_resources at_level(struct host_resources host, uint32_t level
         host.disk_space = 0;
         memset(host.storage, 0, sizeof host.storage);
     }
-    host.second_disks &= level >= LEVEL_SECOND_DISKS;
-    host.vtpm &= level >= LEVEL_VTPM;
-    host.has_pool &= level >= LEVEL_POOL_MOVES;
-    host.disk_backups &= level >= LEVEL_DISK_BACKUPS;
+    host.capabilities &= capabilities_at_level(level);
     return host;
 }
 
@@ -166,7 +161,7 @@ static void report_propose(struct host_reports *hosts, struct reported_host *rep
 
 /* Of a later release's report, what this one knows. What is no name is no network's, and no
  * folder's. */
-static void handle_capabilities(const Tccp__HostReport *message, struct host_resources *host)
+static void handle_resources(const Tccp__HostReport *message, struct host_resources *host)
 {
     const size_t most = min_u64(message->n_networks, CORE_HOST_NETWORK_COUNT_MAX);
 
@@ -175,10 +170,7 @@ static void handle_capabilities(const Tccp__HostReport *message, struct host_res
         message->cpu_level < CPU_LEVEL_COUNT ? message->cpu_level : CPU_LEVEL_COUNT - 1;
     host->firmwares = message->firmwares & ((1U << FIRMWARE_COUNT) - 1);
     host->disk_space = message->disk_space;
-    host->second_disks = message->second_disks;
-    host->vtpm = message->vtpm;
-    host->has_pool = message->has_pool;
-    host->disk_backups = message->disk_backups;
+    host->capabilities = capabilities_read(&message->base);
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
     host->drive = message->drive < DRIVE_CONDITION_COUNT ? message->drive : DRIVE_FAILED;
@@ -199,10 +191,10 @@ static void handle_capabilities(const Tccp__HostReport *message, struct host_res
 static void handle_cpu(const Tccp__HostReport *message, struct reported_host *report)
 {
     bytes_free(&report->cpu);
-    if (message->checks_cpu && cpu_description_is_valid(protobuf_view(message->cpu))) {
+    if ((report->host.capabilities & CAPABILITY_CPU_CHECKS) &&
+        cpu_description_is_valid(protobuf_view(message->cpu))) {
         ASSERT(bytes_copy(protobuf_view(message->cpu), &report->cpu) == STATUS_OK);
     }
-    report->host.checks_cpu = message->checks_cpu;
     report->host.cpu.description = bytes_view(&report->cpu);
 }
 
@@ -224,8 +216,8 @@ void host_reports_receive(struct host_reports *hosts, const struct node *node,
     node_text_copy(message->cpu_model, report->host.cpu_model, sizeof report->host.cpu_model);
     node_text_copy(message->version, report->host.version, sizeof report->host.version);
     node_text_copy(message->commit, report->host.commit, sizeof report->host.commit);
+    handle_resources(message, &report->host);
     handle_cpu(message, report);
-    handle_capabilities(message, &report->host);
     report->proposed_ms = 0;
     vm_storage_name_files(hosts->context, node, message);
     report_propose(hosts, report);

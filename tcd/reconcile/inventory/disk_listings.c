@@ -402,12 +402,13 @@ void disk_listings_receive_inventory(struct disk_listings *listings, const struc
 {
     struct listing *local = listing_get(listings, node, "");
     const size_t label_count = min_u64(inventory->n_labels, LABEL_COUNT_MAX);
+    const bool lists_copies = capabilities_read(&inventory->base) & CAPABILITY_LISTS_COPIES;
 
-    local->registration = inventory->lists_copies ? node->registration.id : 0;
+    local->registration = lists_copies ? node->registration.id : 0;
     if (!is_recovered(listings)) {
         return;
     }
-    if (inventory->lists_copies) {
+    if (lists_copies) {
         (void)listing_refresh(local, listings->context->clock_ms());
         (void)disk_listings_refresh(listings, node, 0);
     } else if (!local->is_reading) {

@@ -160,7 +160,7 @@ static enum status make_order(const struct release *release, const struct vm *vm
         .image_location = release->request.image_location,
         .guest = vm_has_setup(vm) ? &guest : NULL,
         .cpu = vm_cpu_for_order(vm, node),
-        .report_cpu = node->host.checks_cpu,
+        .report_cpu = node_has(node, CAPABILITY_CPU_CHECKS),
     };
     uint8_t entropy[HPKE_ENTROPY_SIZE];
     OWN(bytes) struct bytes policy = {0};
@@ -174,7 +174,7 @@ static enum status make_order(const struct release *release, const struct vm *vm
     TRY(node_policy_build(ticket->policy, &policy));
     content.policy = bytes_view(&policy);
     /* An older node knows only the launch's owners, so there the leader's relay enforces it. */
-    if (guest_format_has(node->host.guest_version, FEATURE_OWNER_LIST)) {
+    if (node_has(node, CAPABILITY_OWNER_LISTS)) {
         guest.owner_list = bytes_view(&vm->disk.owners.list);
     }
     if (vm->guest.traits.vtpm && !vm_runs_rescue(vm)) {
@@ -266,7 +266,7 @@ static enum status send_order(const struct release *release, const struct ticket
         return STATUS_CONFLICT;
     }
     /* Placement has chosen a node that can, but its agent may have been downgraded since. */
-    if (vm_runs_rescue(vm) && !guest_format_has(node->host.guest_version, FEATURE_RESCUE)) {
+    if (vm_runs_rescue(vm) && !node_has(node, CAPABILITY_RESCUE_BOOTS)) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT, "node %s cannot run a rescue image",
                       node->name.text);
     }

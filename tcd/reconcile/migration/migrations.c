@@ -96,8 +96,8 @@ static enum status make_ticket(const struct migrations *migrations, const struct
                                       .lifetime_ms = vm->lifetime_ms};
 
     /* An agent of an earlier release refuses a ticket that has this field. */
-    ticket.needs_vm_key =
-        source->registration.keyed_migration && destination->registration.keyed_migration;
+    ticket.needs_vm_key = node_has(source, CAPABILITY_KEYED_MIGRATION) &&
+                          node_has(destination, CAPABILITY_KEYED_MIGRATION);
     TRY(party_of(source, &ticket.parties[SIDE_SOURCE]));
     TRY(party_of(destination, &ticket.parties[SIDE_DESTINATION]));
     memcpy(ticket.nonces[SIDE_SOURCE], vm->source_nonce.bytes, MIGRATION_NONCE_SIZE);

@@ -184,7 +184,7 @@ const char *owner_records_condition(const struct owner_records *records, const s
         return "";
     }
     node = registry_node(context_registry(records->context), vm->owner.node);
-    return guest_format_has(node->host.guest_version, FEATURE_OWNER_LIST) ? "pending" : "old-node";
+    return node_has(node, CAPABILITY_OWNER_LISTS) ? "pending" : "old-node";
 }
 
 static bool agent_update(struct owner_records *records, const struct vm *vm)
@@ -196,7 +196,7 @@ static bool agent_update(struct owner_records *records, const struct vm *vm)
 
     if (!is_pending(records, vm) || !node->registration.live ||
         node->registration.id != vm->owner.registration ||
-        !guest_format_has(node->host.guest_version, FEATURE_OWNER_LIST)) {
+        !node_has(node, CAPABILITY_OWNER_LISTS)) {
         return false;
     }
     record = record_map_get(records->records, &vm->id);

@@ -59,8 +59,8 @@ struct command fixture_host(const struct fixture *fixture, unsigned node)
         .firmwares = (1U << FIRMWARE_COUNT) - 1,
         .network_count = ARRAY_SIZE(networks),
         .networks = networks,
-        .second_disks = registry_level(fixture->registry) >= LEVEL_SECOND_DISKS,
-        .disk_backups = registry_level(fixture->registry) >= LEVEL_DISK_BACKUPS};
+        .capabilities = (CAPABILITY_DATA_DISKS | CAPABILITY_DATA_DISK_EXPORTS) &
+                        capabilities_at_level(registry_level(fixture->registry))};
     return command;
 }
 

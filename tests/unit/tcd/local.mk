@@ -50,6 +50,7 @@ UNIT_TCD = \
 	tests/unit/tcd/reconcile/test_tokens \
 	tests/unit/tcd/state/test_machine_snapshot \
 	tests/unit/tcd/state/test_snapshot_child \
+	tests/unit/tcd/reconcile/test_capabilities \
 	tests/unit/tcd/reconcile/test_schedule \
 	tests/unit/tcd/reconcile/test_jobs \
 	tests/unit/tcd/reconcile/test_vm_disk_moves \
@@ -140,6 +141,7 @@ tests_unit_tcd_reconcile_test_vm_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disk_moves_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_exports_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_capabilities_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_second_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_snapshots_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_tokens_LDADD = $(LINK_LEADER_TEST)

@@ -226,7 +226,7 @@ TEST(the_volume_of_an_earlier_format_gets_the_key_script_only_with_new_boot_data
 {
     struct boot_volume_content content = {.key = VIEW_OF_ARRAY(vm_key),
                                           .data.host_name = view_string("web"),
-                                          .version = FEATURE_POLICY_CHANGE,
+                                          .version = GUEST_VERSION_DISPLAY,
                                           .networks_number = 3};
 
     assert_null(strstr(file_of(&content, "joliet", "vendor-data"), "launch_keys"));

@@ -106,7 +106,7 @@ static inline void report_old_release(unsigned node, const char *storage)
 {
     struct command command = fixture_storage(&fixture, node, storage, 0);
 
-    command.host_reported.second_disks = false;
+    command.host_reported.capabilities &= ~CAPABILITY_DATA_DISKS;
     assert_done(command);
 }
 

@@ -17,7 +17,8 @@ static void node_reports(unsigned node, const char *cpu)
 
     command.host_reported = fixture_node(&fixture, node)->host;
     command.host_reported.guest_version = GUEST_VERSION_DISPLAY;
-    command.host_reported.checks_cpu = cpu != NULL;
+    command.host_reported.capabilities &= ~CAPABILITY_CPU_CHECKS;
+    command.host_reported.capabilities |= cpu ? CAPABILITY_CPU_CHECKS : 0;
     command.host_reported.cpu.description = view_string(cpu ?: "");
     assert_done(command);
 }

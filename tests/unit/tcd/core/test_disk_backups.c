@@ -15,7 +15,7 @@ static void report_release_without_backups(unsigned node, const char *storage)
 {
     struct command command = fixture_storage(&fixture, node, storage, 0);
 
-    command.host_reported.disk_backups = false;
+    command.host_reported.capabilities &= ~CAPABILITY_DATA_DISK_EXPORTS;
     assert_done(command);
 }
 

@@ -1069,19 +1069,20 @@ TEST(keyed_migration_needs_level_8_and_lasts_as_long_as_the_registration)
 
     fixture_start(&fixture, 1);
     command = fixture_registration(&fixture, 0);
-    command.node_registered.keyed_migration = true;
+    command.node_registered.capabilities = CAPABILITY_KEYED_MIGRATION;
     assert_int_equal(fixture_do(&fixture, &command), REFUSAL_LEVEL);
     fixture_raise_level(fixture.registry);
     assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
     assert_ok(registry_snapshot(fixture.registry, &snapshot));
     assert_ok(registry_restore(bytes_view(&snapshot), &restored));
-    assert_true(registry_node_next(restored, &cursor)->registration.keyed_migration);
+    assert_true(node_has(registry_node_next(restored, &cursor), CAPABILITY_KEYED_MIGRATION));
 
     /* The node goes back to an earlier release. */
     command = fixture_registration(&fixture, 0);
     assert_int_equal(fixture_do(&fixture, &command), REFUSAL_NONE);
     cursor = 0;
-    assert_false(registry_node_next(fixture.registry, &cursor)->registration.keyed_migration);
+    assert_false(
+        node_has(registry_node_next(fixture.registry, &cursor), CAPABILITY_KEYED_MIGRATION));
     fixture_stop(&fixture);
 }
 

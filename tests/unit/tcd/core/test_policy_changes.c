@@ -210,7 +210,7 @@ static struct command with_boot_data(void)
 
 TEST(new_boot_data_needs_a_node_that_applies_it_and_is_never_dropped)
 {
-    report_format(NEW_NODE, FEATURE_POLICY_CHANGE);
+    report_format(NEW_NODE, GUEST_VERSION_DISPLAY);
     fixture_must(&fixture, fixture_policy_change(web()));
     assert_verdict(with_boot_data(), "no-placement");
     report_format(OLD_NODE, FEATURE_BOOT_CHANGE);

@@ -28,6 +28,12 @@ static unsigned row_count(const struct layout *layout, const ProtobufCFieldDescr
     return count;
 }
 
+/* Returns the bits of its member that the row holds. */
+static uint64_t bits_of(const struct field *row)
+{
+    return row->kind == FIELD_BIT || row->kind == FIELD_BITS ? row->max : UINT64_MAX;
+}
+
 static void assert_members_differ(const struct layout *layout)
 {
     for (size_t i = 0; i < layout->field_count; i++) {
@@ -35,7 +41,7 @@ static void assert_members_differ(const struct layout *layout)
             const struct field *one = &layout->fields[i], *other = &layout->fields[k];
 
             if (one->kind != FIELD_BY_HAND && other->kind != FIELD_BY_HAND &&
-                one->in_object == other->in_object) {
+                one->in_object == other->in_object && (bits_of(one) & bits_of(other))) {
                 fail_msg("rows %zu and %zu of %s have one member", k + 1, i + 1,
                          layout->descriptor->short_name);
             }

@@ -254,10 +254,10 @@ TEST(a_nodes_word_that_it_runs_second_disks_waits_for_their_level)
     host.second_disks = true;
     world.core.registry->level = LEVEL_GUESTS;
     host_reports_receive(world.leader.reconciler->hosts, node, &host);
-    assert_true(node->host.guest_version == 0 && !node->host.second_disks);
+    assert_true(node->host.guest_version == 0 && !node_has(node, CAPABILITY_DATA_DISKS));
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);
-    assert_true(node->host.second_disks);
+    assert_true(node_has(node, CAPABILITY_DATA_DISKS));
 }
 
 TEST(its_word_that_it_knows_backups_of_them_waits_for_the_next_level)
@@ -268,8 +268,8 @@ TEST(its_word_that_it_knows_backups_of_them_waits_for_the_next_level)
     host.second_disks = host.disk_backups = true;
     world.core.registry->level = LEVEL_SECOND_DISKS;
     host_reports_receive(world.leader.reconciler->hosts, node, &host);
-    assert_true(node->host.guest_version == 0 && !node->host.disk_backups);
+    assert_true(node->host.guest_version == 0 && !node_has(node, CAPABILITY_DATA_DISK_EXPORTS));
     fixture_raise_level(world.core.registry);
     (void)told_after(LATER_MS);
-    assert_true(node->host.disk_backups);
+    assert_true(node_has(node, CAPABILITY_DATA_DISK_EXPORTS));
 }
