@@ -224,18 +224,19 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/common/qemu_session.h \
 	%D%/common/uplink.c %D%/common/uplink.h \
 	%D%/common/vm_record.c %D%/common/vm_record.h \
-	%D%/disk/copy_service.c %D%/disk/copy_service.h \
+	%D%/disk/copy_service.c \
 	%D%/disk/data_disks.c \
 	%D%/disk/disk_unplug.c \
-	%D%/disk/backup_service.c %D%/disk/backup_service.h \
-	%D%/disk/disk_exports.c %D%/disk/disk_exports.h \
+	%D%/disk/backup_service.c \
+	%D%/disk/disk_exports.c \
+	%D%/disk/disk_jobs.c %D%/disk/disk_jobs.h \
 	%D%/disk/disk_internal.h \
 	%D%/disk/disk_labels.c %D%/disk/disk_labels.h \
 	%D%/disk/disk_move.c %D%/disk/disk_move.h \
 	%D%/disk/disk_run.c \
 	%D%/disk/disk_service.c %D%/disk/disk_service.h \
 	%D%/disk/disk_set.c %D%/disk/disk_set.h \
-	%D%/disk/disk_tasks.c %D%/disk/disk_tasks.h \
+	%D%/disk/disk_tasks.c \
 	%D%/disk/live_snapshot.c \
 	%D%/disk/saved_memory.c %D%/disk/saved_memory.h \
 	%D%/disk/scratch_disk.c %D%/disk/scratch_disk.h \

@@ -1,34 +1,16 @@
-#include "nodeagent/disk/backup_service.h"
-
+/*
+ * Runs the steps of incremental backups that the leader orders (proto/vm_backup.proto).
+ *
+ * Invariant: the logins come with each order, and are kept only as long as the job.
+ */
 #include "lib/base/message.h"
-#include "lib/transport/timer.h"
 #include "nodeagent/disk/disk_internal.h"
 #include "nodeagent/image/backup_upload.h"
 
-#include <stdlib.h>
-
-enum {
-    THREAD_COUNT = 4, /* Uploads get all but one. */
-    QUEUE_MAX = 1024,
-    ABANDONED_MS = 30000, /* An election takes less, and a repeated upload resumes anyway. */
-};
-
-struct backup_service {
-    const struct disk_service *disks;
-    struct worker *worker; /* NULL until the first order, which most nodes never get */
-    struct table jobs;
-};
-
 struct backup_job {
-    struct digest vm;
-    struct backup_service *service;
+    struct disk_job job;
     Tccp__VmBackupOrder *order;
-    atomic_bool is_cancelled;
-    atomic_uint_least64_t ordered_ms;
     struct backup_upload upload;
-    /* The thread owns these until the job is done. */
-    enum status status;
-    struct refusal refusal;
 };
 
 static void login_wipe(const Tccp__ImageStore *store)
@@ -47,42 +29,40 @@ static void backup_order_cleanup(Tccp__VmBackupOrder **order)
     message_cleanup(order);
 }
 
-static void report_send(const struct backup_job *job, Tccp__VmBackupReport *report)
+static bool backup_lasts(void *job)
 {
-    report->vm = job->order->vm;
-    report->time_s = job->order->time_s;
-    report->step = job->order->step;
-    report->uploaded_size = atomic_load(&job->upload.uploaded_size);
-    uplink_send_message(job->service->disks->config.uplink,
-                        TCCP__NODE_MESSAGE_KIND__VM_BACKUP_REPORT, &report->base,
-                        BACKUP_REPORT_SIZE_MAX);
+    return !atomic_load(&((struct disk_job *)job)->is_cancelled);
 }
 
-static void progress_report(struct backup_job *job)
+static enum status backup_work(struct disk_job *job)
 {
-    Tccp__VmBackupReport report = TCCP__VM_BACKUP_REPORT__INIT;
-    const struct wait_reason reason = transfer_watch_reason(&job->upload.watch);
-
-    report.detail = protobuf_string(reason.text);
-    report_send(job, &report);
+    return backup_upload_run(&((struct backup_job *)job)->upload, &job->refusal);
 }
 
-static void end_report(const struct backup_job *job)
+static void backup_report(struct disk_job *job, enum disk_job_outcome outcome)
 {
+    struct backup_job *backup = (struct backup_job *)job;
+    const struct wait_reason reason = transfer_watch_reason(&backup->upload.watch);
     Tccp__VmBackupArchive archives[DISK_SLOT_COUNT], *pointers[DISK_SLOT_COUNT];
     Tccp__VmBackupReport report = TCCP__VM_BACKUP_REPORT__INIT;
 
-    report.is_done = job->status == STATUS_OK;
-    report.has_failed = !report.is_done;
+    report.vm = backup->order->vm;
+    report.time_s = backup->order->time_s;
+    report.step = backup->order->step;
+    report.uploaded_size = atomic_load(&backup->upload.uploaded_size);
+    report.is_done = outcome == DISK_JOB_DONE;
+    report.has_failed = outcome == DISK_JOB_FAILED;
     if (report.has_failed) {
-        log_vm_refusal("backup-failed", &job->vm, job->status, &job->refusal);
-        report.is_outage = job->upload.is_outage;
-        report.lacks_base = job->upload.lacks_base;
+        log_vm_refusal("backup-failed", &job->task.vm, job->status, &job->refusal);
+        report.is_outage = backup->upload.is_outage;
+        report.lacks_base = backup->upload.lacks_base;
         report.detail = protobuf_string(job->status == STATUS_REFUSED ? job->refusal.detail
                                                                       : status_text(job->status));
+    } else if (!report.is_done) {
+        report.detail = protobuf_string(reason.text);
     }
-    for (size_t i = 0; report.is_done && i < job->order->n_disks; i++) {
-        const struct fetch_backup *result = &job->upload.archives[i];
+    for (size_t i = 0; report.is_done && i < backup->order->n_disks; i++) {
+        const struct fetch_backup *result = &backup->upload.archives[i];
 
         tccp__vm_backup_archive__init(&archives[i]);
         archives[i].part_count = result->part_count;
@@ -92,129 +72,63 @@ static void end_report(const struct backup_job *job)
         pointers[report.n_archives++] = &archives[i];
     }
     report.archives = pointers;
-    report_send(job, &report);
+    uplink_send_message(job->uplink, TCCP__NODE_MESSAGE_KIND__VM_BACKUP_REPORT, &report.base,
+                        BACKUP_REPORT_SIZE_MAX);
 }
 
-static bool job_lasts(void *argument)
+static bool backup_is_repeated_by(const struct disk_job *job, const struct disk_job *order)
 {
-    const struct backup_job *job = argument;
+    const Tccp__VmBackupOrder *one = ((const struct backup_job *)job)->order;
+    const Tccp__VmBackupOrder *other = ((const struct backup_job *)order)->order;
 
-    return !atomic_load(&job->is_cancelled) &&
-           time_boot_ms() < atomic_load(&job->ordered_ms) + ABANDONED_MS;
+    return one->step == other->step && strcmp(one->store->login, other->store->login) == 0 &&
+           strcmp(one->store->session_token, other->store->session_token) == 0;
 }
 
-static void job_work(void *argument)
+static void backup_release(struct disk_job *job)
 {
-    struct backup_job *job = argument;
+    struct backup_job *backup = (struct backup_job *)job;
 
-    if (job_lasts(job)) {
-        job->status = backup_upload_run(&job->upload, &job->refusal);
-    }
+    image_store_wipe(&backup->upload.watch.store);
+    backup_order_cleanup(&backup->order);
 }
 
-static void job_free(struct backup_job *job)
+void disk_service_order_backup(struct disk_service *service, struct view payload)
 {
-    image_store_wipe(&job->upload.watch.store);
-    backup_order_cleanup(&job->order);
-    free(job);
-}
-
-static void job_done(void *argument)
-{
-    struct backup_job *job = argument;
-
-    (void)table_remove(&job->service->jobs, &job->vm);
-    if (job->status != STATUS_CLOSED && !atomic_load(&job->is_cancelled)) {
-        end_report(job);
-    }
-    job_free(job);
-}
-
-/* It takes the order over. */
-static void job_start(struct backup_service *service, const struct digest *vm,
-                      Tccp__VmBackupOrder *order)
-{
-    const bool is_long = order->step == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD;
-    struct backup_job *job = malloc(sizeof *job);
-
-    ASSERT(job);
-    *job = (struct backup_job){
-        .vm = *vm,
-        .service = service,
-        .order = order,
-        .ordered_ms = time_boot_ms(),
-        .upload = {.settings = service->disks->config.download,
-                   .order = order,
-                   .storage = disk_service_storage(service->disks, order->storage),
-                   .lasts = job_lasts,
-                   .argument = job,
-                   .watch = TRANSFER_WATCH_INIT},
-        .status = STATUS_CLOSED};
-    if ((service->worker || worker_open(service->disks->config.loop, THREAD_COUNT, QUEUE_MAX,
-                                        &service->worker) == STATUS_OK) &&
-        (is_long ? worker_submit_long : worker_submit)(service->worker, job_work, job_done, job) ==
-            STATUS_OK) {
-        table_insert(&service->jobs, job);
-    } else {
-        job_free(job);
-    }
-}
-
-static bool has_same_login(const Tccp__ImageStore *one, const Tccp__ImageStore *other)
-{
-    return strcmp(one->login, other->login) == 0 &&
-           strcmp(one->session_token, other->session_token) == 0;
-}
-
-void backup_service_handle(struct backup_service *service, struct view payload)
-{
+    static const struct disk_job_calls calls = {sizeof(struct backup_job), backup_work,
+                                                backup_report, backup_is_repeated_by,
+                                                backup_release};
     OWN(backup_order)
     Tccp__VmBackupOrder *order = (Tccp__VmBackupOrder *)protobuf_unpack(
         &tccp__vm_backup_order__descriptor, payload, BACKUP_ORDER_SIZE_MAX);
     const bool cancels = order && order->step == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_CANCEL;
-    struct backup_job *job;
-    struct digest vm;
+    struct disk_task task = {0};
+    struct backup_job *backup;
 
-    if (!order || !message_digest(order->vm, &vm) || (!cancels && !backup_order_is_valid(order))) {
+    if (!order || !message_digest(order->vm, &task.vm) ||
+        (!cancels && !backup_order_is_valid(order))) {
         log_event(LOG_WARNING, "backup-order-malformed", "size=%zu", payload.size);
         return;
     }
-    job = table_find(&service->jobs, &vm);
-    if (!job) {
-        if (!cancels) {
-            job_start(service, &vm, TAKE(order));
-        }
-    } else if (order->step != job->order->step || order->time_s != job->order->time_s ||
-               !has_same_login(order->store, job->order->store)) {
-        atomic_store(&job->is_cancelled, true);
-    } else {
-        atomic_store(&job->ordered_ms, time_boot_ms());
-        progress_report(job);
-    }
-}
-
-struct backup_service *backup_service_new(const struct disk_service *disks)
-{
-    struct backup_service *service = calloc(1, sizeof *service);
-
-    ASSERT(service);
-    service->disks = disks;
-    TABLE_INIT(&service->jobs, struct backup_job, vm);
-    return service;
-}
-
-void backup_service_free(struct backup_service *service)
-{
-    struct backup_job *job;
-    size_t cursor = 0;
-
-    if (!service) {
+    if (cancels) {
+        (void)disk_jobs_make_way(service->jobs, &task.vm, DISK_JOB_BACKUP);
         return;
     }
-    while ((job = table_next(&service->jobs, &cursor))) {
-        atomic_store(&job->is_cancelled, true);
-    }
-    worker_close(service->worker);
-    table_free(&service->jobs);
-    free(service);
+    task.place.disk = task.vm;
+    task.is_shared = *order->storage != '\0';
+    task.number = order->time_s;
+    backup = disk_job_new(service->jobs,
+                          order->step == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD
+                              ? DISK_JOB_BACKUP
+                              : DISK_JOB_BACKUP_STEP,
+                          &task, &calls, NULL);
+    backup->upload =
+        (struct backup_upload){.settings = service->config.download,
+                               .order = order,
+                               .storage = disk_service_storage(service, order->storage),
+                               .lasts = backup_lasts,
+                               .argument = &backup->job,
+                               .watch = TRANSFER_WATCH_INIT};
+    backup->order = TAKE(order);
+    (void)disk_job_submit(&backup->job);
 }

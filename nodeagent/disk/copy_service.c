@@ -1,141 +1,120 @@
-#include "nodeagent/disk/copy_service.h"
-
+/*
+ * Answers the coordinator's requests to list, read and discard stored copies of disks
+ * (docs/internals/disk-protocol.md, "Copies").
+ *
+ * Invariants:
+ * - Nothing is kept between two requests, so either side can restart at any time.
+ * - A disk that a VM holds is not discarded.
+ */
 #include "lib/base/message.h"
 #include "lib/protocol/wire/node_message.h"
 #include "nodeagent/disk/disk_internal.h"
 
-#include <stdlib.h>
-
-enum { QUEUE_MAX = 16, COPY_REQUEST_SIZE_MAX = 1024 };
-
-struct copy_service {
-    const struct disk_service *disks;
-    struct worker *local, *shared; /* Each is NULL until its first request. */
-};
+enum { COPY_REQUEST_SIZE_MAX = 1024 };
 
 struct copy_job {
-    const struct uplink *uplink;
+    struct disk_job job; /* Its task has the listing's last disk. */
     Tccp__CopyRequest *request;
-    const struct storage *storage;
-    struct digest after;
     struct stored_copy copy;
-    /* The thread owns these until the job is done. */
-    enum status status;
-    struct refusal refusal;
+    /* The thread owns these until the job has ended. */
     struct copy_piece piece;
     struct copy_page page;
     Tccp__StoredCopy messages[STORED_COPY_PAGE_COUNT], *list[STORED_COPY_PAGE_COUNT];
 };
 
-static enum status job_run(struct copy_job *job)
+static enum status request_work(struct disk_job *job)
 {
-    const Tccp__CopyRequest *request = job->request;
-    const struct storage_driver *driver = job->storage->driver;
+    struct copy_job *self = (struct copy_job *)job;
+    const Tccp__CopyRequest *request = self->request;
+    const struct storage *storage = job->task.place.storage;
     const unsigned rank = request->file / STORED_COPY_FILE_COUNT;
 
     if (!request->copy) {
-        return driver->list(job->storage, &job->after, &job->page, &job->refusal);
+        return storage->driver->list(storage, &job->task.place.disk, &self->page, &job->refusal);
     }
     if (request->discard) {
-        return driver->discard_copy(job->storage, &job->copy, &job->refusal);
+        return storage->driver->discard_copy(storage, &self->copy, &job->refusal);
     }
     if (rank > STORED_COPY_SNAPSHOT_MAX || request->offset > INT64_MAX) {
         return STATUS_MALFORMED;
     }
-    job->piece.offset = request->offset;
-    return driver->read_copy(job->storage, &job->copy, rank, request->file % STORED_COPY_FILE_COUNT,
-                             &job->piece, &job->refusal);
+    self->piece.offset = request->offset;
+    return storage->driver->read_copy(storage, &self->copy, rank,
+                                      request->file % STORED_COPY_FILE_COUNT, &self->piece,
+                                      &job->refusal);
 }
 
-static void job_work(void *argument)
+static void reply_send(const struct uplink *uplink, uint64_t number, enum status status,
+                       const struct refusal *refusal, Tccp__CopyReply reply)
 {
-    struct copy_job *job = argument;
+    const struct failure_words failure = failure_words(status, refusal);
 
-    job->status = job_run(job);
+    reply.number = number;
+    reply.failure = protobuf_string(status == STATUS_OK ? "" : failure.text);
+    uplink_send_message(uplink, TCCP__NODE_MESSAGE_KIND__COPY_REPLY, &reply.base,
+                        NODE_FRAME_SIZE_MAX);
 }
 
-static void job_done(void *argument)
+static void request_report(struct disk_job *job, UNUSED enum disk_job_outcome outcome)
 {
-    struct copy_job *job = argument;
-    const struct failure_words failure = failure_words(job->status, &job->refusal);
+    struct copy_job *self = (struct copy_job *)job;
     Tccp__CopyReply reply = TCCP__COPY_REPLY__INIT;
 
-    reply.number = job->request->number;
-    reply.failure = protobuf_string(job->status == STATUS_OK ? "" : failure.text);
-    for (size_t i = 0; i < job->page.count; i++) {
-        job->list[i] = stored_copy_to_message(&job->page.copies[i], &job->messages[i]);
+    for (size_t i = 0; i < self->page.count; i++) {
+        self->list[i] = stored_copy_to_message(&self->page.copies[i], &self->messages[i]);
     }
-    reply.copies = job->list;
-    reply.n_copies = job->page.count;
-    reply.has_more = job->page.has_more;
-    reply.offset = job->piece.offset;
-    reply.data = protobuf_data((struct view){job->piece.data, job->piece.size});
-    if (!job->uplink->is_closing) {
-        uplink_send_message(job->uplink, TCCP__NODE_MESSAGE_KIND__COPY_REPLY, &reply.base,
-                            NODE_FRAME_SIZE_MAX);
-    }
-    message_cleanup(&job->request);
-    free(job);
+    reply.copies = self->list;
+    reply.n_copies = self->page.count;
+    reply.has_more = self->page.has_more;
+    reply.offset = self->piece.offset;
+    reply.data = protobuf_data((struct view){self->piece.data, self->piece.size});
+    reply_send(job->uplink, job->task.number, job->status, &job->refusal, reply);
 }
 
-static enum status job_submit(struct copy_service *service, struct copy_job *job)
+static void request_release(struct disk_job *job)
 {
-    const Tccp__CopyRequest *request = job->request;
-    struct worker **worker = *request->storage ? &service->shared : &service->local;
+    message_cleanup(&((struct copy_job *)job)->request);
+}
 
-    if (!message_read_optional_digest(request->after, &job->after) ||
-        (request->copy && !stored_copy_decode(request->copy, &job->copy))) {
+static enum status request_submit(struct disk_service *service, Tccp__CopyRequest **message,
+                                  struct refusal *ret_refusal)
+{
+    static const struct disk_job_calls calls = {sizeof(struct copy_job), request_work,
+                                                request_report, .release = request_release};
+    const Tccp__CopyRequest *request = *message;
+    struct disk_task task = {.place.storage = disk_service_storage(service, request->storage),
+                             .is_shared = *request->storage != '\0',
+                             .number = request->number};
+    struct stored_copy copy = {0};
+    struct copy_job *job;
+
+    if (!message_read_optional_digest(request->after, &task.place.disk) ||
+        (request->copy && !stored_copy_decode(request->copy, &copy))) {
         return STATUS_MALFORMED;
     }
-    job->storage = disk_service_storage(service->disks, request->storage);
-    if (!job->storage) {
-        return refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE, "the node lacks that storage");
+    if (!task.place.storage) {
+        return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "the node lacks that storage");
     }
-    if (request->discard && job->copy.area == COPY_AREA_LIVE &&
-        disk_is_held(service->disks, &job->copy.disk)) {
-        return refuse(&job->refusal, REFUSAL_WRONG_STATE, "a VM holds the disk");
+    if (request->discard && copy.area == COPY_AREA_LIVE && disk_is_held(service, &copy.disk)) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, "a VM holds the disk");
     }
-    if (!*worker) {
-        TRY(worker_open(service->disks->config.loop, 1, QUEUE_MAX, worker));
-    }
-    return worker_submit(*worker, job_work, job_done, job);
+    job = disk_job_new(service->jobs, DISK_JOB_REQUEST, &task, &calls, NULL);
+    job->request = TAKE(*message);
+    job->copy = copy;
+    return disk_job_submit(&job->job) == DISK_JOB_STARTED ? STATUS_OK : STATUS_BUSY;
 }
 
-void copy_service_handle(struct copy_service *service, struct view payload)
+void disk_service_request_copies(struct disk_service *service, struct view payload)
 {
     OWN(message)
     Tccp__CopyRequest *request = (Tccp__CopyRequest *)protobuf_unpack(
         &tccp__copy_request__descriptor, payload, COPY_REQUEST_SIZE_MAX);
-    struct copy_job *job = request ? calloc(1, sizeof *job) : NULL;
-    enum status status;
+    const uint64_t number = request ? request->number : 0;
+    struct refusal refusal = {0};
+    const enum status status = request ? request_submit(service, &request, &refusal) : STATUS_OK;
 
-    if (!job) {
-        return;
-    }
-    job->uplink = service->disks->config.uplink;
-    job->request = TAKE(request);
-    job->status = STATUS_CLOSED;
-    status = job_submit(service, job);
     if (status != STATUS_OK) {
-        job->status = status;
-        job_done(job);
-    }
-}
-
-struct copy_service *copy_service_new(const struct disk_service *disks)
-{
-    struct copy_service *service = malloc(sizeof *service);
-
-    ASSERT(service);
-    *service = (struct copy_service){.disks = disks};
-    return service;
-}
-
-void copy_service_free(struct copy_service *service)
-{
-    if (service) {
-        worker_close(service->local);
-        worker_close(service->shared);
-        free(service);
+        reply_send(service->config.uplink, number, status, &refusal,
+                   (Tccp__CopyReply)TCCP__COPY_REPLY__INIT);
     }
 }

@@ -13,14 +13,11 @@
 
 struct disk_service {
     struct disk_service_config config;
-    struct table sets; /* struct disk_set, also of VMs that are over */
-    struct disk_tasks *tasks;
-    struct disk_exports *exports;
+    struct table sets;      /* struct disk_set, also of VMs that are over */
+    struct disk_jobs *jobs; /* NULL once the service has stopped */
     struct disk_labels *labels;
-    struct copy_service *copies;
-    struct backup_service *backups;
     struct kept_disks *kept_local, *kept_shared;
-    struct timer *notes_timer;
+    struct timer *notes_timer, *sweep_timer;
     bool gathers_notes;
 };
 
@@ -142,9 +139,7 @@ static inline void disk_set_emit(const struct disk_set *set, enum disk_event eve
 
 /* Returns the storage that a disk_order names, or NULL if this node lacks it. */
 const struct storage *disk_service_storage(const struct disk_service *service, const char *name);
-/* Whether a VM that is not over has this disk. */
-bool disk_is_held(const struct disk_service *service, const struct digest *id);
-/* Returns true if no VM has this data disk and no task works on it. Cancels such a task. */
+/* Returns true if no VM has this data disk and no job works on it. Cancels such a job. */
 bool disk_try_claim(struct disk_service *service, const struct digest *id);
 
 /* Returns NULL if the set is NULL or has no such disk. */
@@ -204,13 +199,38 @@ void disk_unplug_advance(struct disk_set *set);
 /* Handles the QMP event DEVICE_DELETED. */
 void disk_unplug_on_deleted(struct disk_set *set, const struct qmp_value *data);
 
+/* --- disk_tasks.c --- */
+
+/* Starts a job of a kind up to DISK_JOB_POOL_MOVE. Returns false if it has not started now. */
+bool disk_task_start(struct disk_service *service, enum disk_job_kind kind,
+                     const struct disk_task *task);
+/* Adds what names the task to a report that has its event, and sends it. */
+void disk_task_report(const struct uplink *uplink, const struct disk_task *task,
+                      Tccp__VmReport *report);
+void disk_task_report_copying(const struct uplink *uplink, const struct disk_task *task,
+                              uint64_t copied_size, uint64_t size);
+/* refusal is read only with STATUS_REFUSED. */
+void disk_task_report_no_snapshot(const struct uplink *uplink, const struct disk_task *task,
+                                  enum status status, const struct refusal *refusal);
+
+/* --- disk_exports.c: without a store, these work in the export directory --- */
+
+void disk_export_start(struct disk_service *service, const struct disk_task *task,
+                       const struct image_store *store);
+/* Removes the exports from `first` to `last` that are no snapshots of `kept`, which may be NULL. */
+void disk_export_remove(struct disk_service *service, const struct disk_task *task, uint64_t first,
+                        uint64_t last, const struct disk_order *kept,
+                        const struct image_store *store);
+/* The callback of the service's sweep_timer. */
+void disk_exports_sweep(void *argument);
+
 /* --- live_snapshot.c --- */
 
 /* Reports each second how far the disk's fetch has come with restoring a snapshot. */
 void disk_restore_follow(struct attached_disk *disk);
 /* VM_ACTION_SNAPSHOT. */
 void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task);
-/* DISK_TASK_MAKE_FILES is done. The files are there with STATUS_OK, and stay the caller's. They are
+/* DISK_JOB_MAKE_FILES is done. The files are there with STATUS_OK, and stay the caller's. They are
  * NULL if the storage cuts snapshots itself. */
 void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
                          const struct refusal *refusal, const struct disk_handle *files);

@@ -3,6 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
+#include "lib/daemon/worker.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/storage/label_file.h"

@@ -7,7 +7,7 @@
 #define TCCP_NODEAGENT_DISK_LABELS_H
 
 #include "lib/protocol/disk/disk_keys.h"
-#include "nodeagent/disk/disk_tasks.h"
+#include "nodeagent/disk/disk_jobs.h"
 
 struct disk_labels;
 

@@ -4,12 +4,12 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 #include "lib/transport/timer.h"
-#include "nodeagent/disk/backup_service.h"
-#include "nodeagent/disk/copy_service.h"
 #include "nodeagent/disk/disk_internal.h"
 #include "nodeagent/storage/kept_disks.h"
 
 #include <stdlib.h>
+
+#define ACTION(name) TCCP__VM_ACTION__VM_ACTION_##name
 
 enum {
     GATHER_MS = 100, /* stores that answer within it share a message, and a commit */
@@ -123,14 +123,13 @@ static bool task_read(const Tccp__VmCommand *command, struct disk_task *task,
     if (!second_disk_orders_of_message(command->second_disks, command->n_second_disks, data)) {
         return false;
     }
-    if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK || data->count == 0) {
+    if (command->action == ACTION(DISK) || data->count == 0) {
         task->place.disk = task->vm;
         return disk_order_of_message(command->disk, &task->order);
     }
     task->place.disk = data->at[0].id;
     task->order = data->at[0].order;
-    return data->count == 1 && !command->disk &&
-           command->action != TCCP__VM_ACTION__VM_ACTION_ERASE;
+    return data->count == 1 && !command->disk && command->action != ACTION(ERASE);
 }
 
 static bool grounds_read(const struct disk_service *service, const Tccp__VmCommand *command,
@@ -155,14 +154,33 @@ static bool grounds_read(const struct disk_service *service, const Tccp__VmComma
     return true;
 }
 
-static void store_export(struct disk_service *service, const struct disk_task *task,
-                         const Tccp__VmCommand *command)
+/* Starts the jobs that an action stands for. `disk` is NULL unless a VM has the disk here. */
+static void jobs_start(struct disk_service *service, Tccp__VmAction action,
+                       const struct disk_task *task, struct attached_disk *disk, bool is_unused,
+                       const struct image_store *store)
 {
-    OWN(image_store) struct image_store store = {.url = ""};
-
-    if (image_store_of_message(command->store, &store)) {
-        disk_exports_use_store(service->exports, task, &store,
-                               command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT);
+    if (action == ACTION(EXPORT)) {
+        disk_export_start(service, task, store);
+    } else if (action == ACTION(UNEXPORT)) {
+        disk_export_remove(service, task, task->number, task->number, NULL, store);
+    } else if (action == ACTION(TIDY)) {
+        disk_export_remove(service, task, 1, task->number > 0 ? task->number - 1 : 0, &task->order,
+                           NULL);
+        if (disk) {
+            disk_snapshot_drop(disk, task->number);
+        }
+        disk_task_start(service, DISK_JOB_COLLECT, task);
+    } else if (action == ACTION(ERASE)) {
+        disk_export_remove(service, task, 1, UINT64_MAX, NULL, NULL);
+        if (is_unused) {
+            disk_task_start(service, DISK_JOB_ERASE, task);
+        }
+    } else if (action == ACTION(COPY_TO_POOL) && is_unused) {
+        disk_task_start(service, DISK_JOB_POOL_MOVE, task);
+    } else if (action == ACTION(SNAPSHOT) && task->number != 0 && disk) {
+        disk_snapshot_take(disk, task);
+    } else if (action == ACTION(SNAPSHOT) && task->number != 0 && is_unused) {
+        disk_task_start(service, DISK_JOB_SNAPSHOT, task);
     }
 }
 
@@ -177,9 +195,10 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
                              .joint_count = command->joint_count};
     const struct digest *id = &task.place.disk;
     struct second_disk_orders data;
-    struct attached_disk *disk;
+    OWN(image_store) struct image_store store = {.url = ""};
 
-    if (!task_read(command, &task, &data) || !grounds_read(service, command, &task.grounds)) {
+    if (!task_read(command, &task, &data) || !grounds_read(service, command, &task.grounds) ||
+        (command->store && !image_store_of_message(command->store, &store))) {
         log_event(LOG_WARNING, "command-malformed", "vm=%s", hex_short(digest_view(vm)).text);
         return false;
     }
@@ -187,80 +206,34 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
         return false;
     }
     task.place.storage = disk_service_storage(service, task.order.storage);
-    disk = disk_set_find(set, id);
-    if (command->action == TCCP__VM_ACTION__VM_ACTION_DISK) {
+    task.is_shared = task.order.storage[0] != '\0';
+    if (command->action == ACTION(DISK)) {
         if (set && record->state != RECORD_ENDING) {
             disk_set_command(set, command->generation, &task.order, &data);
         }
-    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_LABEL) {
+    } else if (command->action == ACTION(LABEL)) {
         disk_labels_store(service->labels, &task, protobuf_view(command->label));
-    } else if (command->store) {
-        store_export(service, &task, command);
-    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_EXPORT) {
-        disk_exports_copy(service->exports, &task);
-    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_UNEXPORT) {
-        disk_exports_remove(service->exports, id, task.number, task.number, NULL);
-    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_TIDY) {
-        disk_exports_remove(service->exports, id, 1, task.number > 0 ? task.number - 1 : 0,
-                            &task.order);
-        if (disk) {
-            disk_snapshot_drop(disk, task.number);
-        }
-        disk_tasks_start(service->tasks, DISK_TASK_TIDY, &task);
-    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_ERASE) {
+    } else {
         /* A data disk is erased under its own id, without a VM. */
-        disk_exports_remove(service->exports, id, 1, UINT64_MAX, NULL);
-        if (!is_here && !disk_is_held(service, id)) {
-            disk_tasks_start(service->tasks, DISK_TASK_ERASE, &task);
-        }
-        return is_here;
-    } else if (command->action == TCCP__VM_ACTION__VM_ACTION_COPY_TO_POOL) {
-        if (!is_here && !disk_is_held(service, id)) {
-            disk_tasks_start(service->tasks, DISK_TASK_COPY_TO_POOL, &task);
-        }
-    } else if (task.number != 0 && disk) {
-        disk_snapshot_take(disk, &task);
-    } else if (task.number != 0 && !is_here && !disk_is_held(service, id)) {
-        disk_tasks_start(service->tasks, DISK_TASK_SNAPSHOT, &task);
+        jobs_start(service, command->action, &task, disk_set_find(set, id),
+                   !is_here && !disk_is_held(service, id), command->store ? &store : NULL);
     }
-    return false;
+    return command->action == ACTION(ERASE) && is_here;
 }
 
-static void on_snapshot_files(void *argument, const struct disk_task *task, enum status status,
-                              const struct refusal *refusal, const struct disk_handle *files)
+struct disk_jobs *disk_service_jobs(const struct disk_service *service)
 {
-    const struct disk_service *service = argument;
-    struct attached_disk *disk =
-        disk_set_find(table_find(&service->sets, &task->vm), &task->place.disk);
-
-    if (disk) {
-        disk_snapshot_begin(disk, task->number, status, refusal, files);
-    }
-}
-
-bool disk_service_claim_detached(struct disk_service *service, const struct digest *disk)
-{
-    return disk_try_claim(service, disk);
+    return service->jobs;
 }
 
 bool disk_service_claim(struct disk_service *service, const struct launch_order *order)
 {
-    bool are_free = !disk_tasks_cancel(service->tasks, &order->header.vm);
+    bool are_free = disk_jobs_make_way(service->jobs, &order->header.vm, DISK_JOB_CLAIM);
 
     for (unsigned i = 0; order->guest && i < order->guest->second_disks.count; i++) {
         are_free &= disk_try_claim(service, &order->guest->second_disks.at[i].id);
     }
     return are_free;
-}
-
-void disk_service_request_copies(struct disk_service *service, struct view payload)
-{
-    copy_service_handle(service->copies, payload);
-}
-
-void disk_service_order_backup(struct disk_service *service, struct view payload)
-{
-    backup_service_handle(service->backups, payload);
 }
 
 /* --- labels --- */
@@ -302,10 +275,6 @@ bool disk_service_search_labels(struct disk_service *service)
 static enum status parts_open(struct disk_service *service)
 {
     const struct disk_service_config *config = &service->config;
-    const struct disk_tasks_config tasks = {config->worker, config->uplink, on_snapshot_files,
-                                            service, config->shared_storage};
-    const struct disk_exports_config exports = {config->loop, config->uplink, config->export_folder,
-                                                config->storage, config->download};
     const struct disk_labels_config labels = {
         .loop = config->loop,
         .uplink = config->uplink,
@@ -314,11 +283,10 @@ static enum status parts_open(struct disk_service *service)
         .argument = config->argument,
     };
 
-    service->tasks = disk_tasks_new(&tasks);
-    service->copies = copy_service_new(service);
-    service->backups = backup_service_new(service);
+    service->jobs = disk_jobs_new(config->loop, config->uplink);
     TRY(timer_new(config->loop, on_notes_due, service, &service->notes_timer));
-    TRY(disk_exports_open(&exports, &service->exports));
+    TRY(timer_new(config->loop, disk_exports_sweep, service, &service->sweep_timer));
+    disk_exports_sweep(service);
     TRY(kept_disks_open(config->loop, config->local_storage, &service->kept_local));
     TRY(kept_disks_open(config->loop, config->shared_storage, &service->kept_shared));
     return disk_labels_open(&labels, &service->labels);
@@ -348,13 +316,11 @@ enum status disk_service_open(const struct disk_service_config *config,
 void disk_service_stop(struct disk_service *service)
 {
     if (service) {
-        disk_exports_close(TAKE(service->exports));
+        timer_free(TAKE(service->sweep_timer));
+        disk_jobs_free(TAKE(service->jobs));
         disk_labels_close(TAKE(service->labels));
-        copy_service_free(TAKE(service->copies));
-        backup_service_free(TAKE(service->backups));
         kept_disks_close(TAKE(service->kept_local));
         kept_disks_close(TAKE(service->kept_shared));
-        (void)disk_tasks_cancel(service->tasks, NULL);
     }
 }
 
@@ -364,7 +330,6 @@ void disk_service_free(struct disk_service *service)
         return;
     }
     timer_free(service->notes_timer);
-    disk_tasks_free(service->tasks);
     table_free(&service->sets);
     free(service);
 }

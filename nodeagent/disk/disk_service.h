@@ -1,18 +1,21 @@
 /*
  * The persistent disks of a node (docs/internals/protocol.md, section 13). The service knows where
  * disks lie and which VM holds which (disk_set.h). It sends the disks' checkpoints to the
- * coordinator, and hands each of its commands to a VM's disks, a task, an export or the labels.
+ * coordinator, and hands each of its commands to a VM's disks, a job or the labels.
  *
  * Invariants:
  * - A disk is not erased, and not copied without its engine, while a VM that is not over holds it.
- * - A disk is not opened while a task works on its files, nor a data disk while another VM holds
+ * - A disk is not opened while a job works on its files, nor a data disk while another VM holds
  * it.
  */
 #ifndef TCCP_NODEAGENT_DISK_SERVICE_H
 #define TCCP_NODEAGENT_DISK_SERVICE_H
 
-#include "nodeagent/disk/disk_exports.h"
+#include "lib/daemon/worker.h"
+#include "lib/protocol/image/image_store.h"
 #include "nodeagent/disk/disk_labels.h"
+#include "nodeagent/image/image_source.h"
+#include "nodeagent/storage/storage_watch.h"
 
 struct disk_service;
 
@@ -20,7 +23,7 @@ struct disk_service;
 struct disk_service_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
-    struct worker *worker; /* for work on files; see disk_service_stop() */
+    struct worker *worker; /* opens the files of a migration; see disk_service_stop() */
     const struct storage *local_storage, *shared_storage;
     const char *storage_name, *export_folder;
     const struct storage_watch *storage;
@@ -45,11 +48,12 @@ WARN_UNUSED bool disk_service_command(struct disk_service *service, const struct
 void disk_service_request_copies(struct disk_service *service, struct view payload);
 /* Carries out a VmBackupOrder. */
 void disk_service_order_backup(struct disk_service *service, struct view payload);
-/* Returns whether the disks of a VM that is to start can be opened now. Cancels the tasks that are
+/* Returns whether the disks of a VM that is to start can be opened now. Cancels the jobs that are
  * in the way, so that they can be when the order comes again. */
 bool disk_service_claim(struct disk_service *service, const struct launch_order *order);
-/* The same for a data disk that is to move without a VM. */
-bool disk_service_claim_detached(struct disk_service *service, const struct digest *disk);
+/* Whether a VM that is not over has this disk. */
+bool disk_is_held(const struct disk_service *service, const struct digest *id);
+struct disk_jobs *disk_service_jobs(const struct disk_service *service);
 /* Flushes the disks of all VMs, and sends the checkpoints that the coordinator does not have. */
 void disk_service_checkpoint(struct disk_service *service, bool is_new_connection);
 /* Returns true if the coordinator was recovered, and on_labels() will run. */

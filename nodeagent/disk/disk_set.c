@@ -45,7 +45,8 @@ bool disk_is_held(const struct disk_service *service, const struct digest *id)
 
 bool disk_try_claim(struct disk_service *service, const struct digest *id)
 {
-    return !disk_is_held(service, id) && !disk_tasks_cancel(service->tasks, id);
+    return service->jobs && !disk_is_held(service, id) &&
+           disk_jobs_make_way(service->jobs, id, DISK_JOB_CLAIM);
 }
 
 /* --- the list --- */

@@ -249,7 +249,7 @@ void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task
         snapshot->task = *task;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
         disk_snapshot_begin(disk, task->number, STATUS_OK, &(struct refusal){0}, NULL);
-    } else if (disk_tasks_start(disk->set->service->tasks, DISK_TASK_MAKE_FILES, task)) {
+    } else if (disk_task_start(disk->set->service, DISK_JOB_MAKE_FILES, task)) {
         snapshot->task = *task;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
     }

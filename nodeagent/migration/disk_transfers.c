@@ -4,37 +4,25 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/protobuf.h"
-#include "lib/base/table.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
-#include "lib/transport/timer.h"
 #include "nodeagent/migration/disk_stream.h"
 
+#include <stdio.h>
 #include <stdlib.h>
-
-enum { TICK_MS = 250, FORGET_AFTER_MS = 30000, ATTEMPT_COUNT_MAX = 32 };
 
 struct disk_transfers {
     struct disk_transfers_config config;
-    struct table attempts;
-    struct timer *timer;
 };
 
-enum attempt_phase { ATTEMPT_FAILED, ATTEMPT_EXPECTING, ATTEMPT_COPYING, ATTEMPT_DONE };
-
 struct attempt {
-    struct disk_stream stream; /* key: its place's disk */
-    struct disk_transfers *transfers;
-    enum attempt_phase phase;
-    uint64_t registration, commanded_ms;
+    struct disk_job job;
+    struct disk_transfers_config config;
+    struct disk_stream stream;
     char address[ADDRESS_TEXT_SIZE]; /* of the destination; empty if that is this node */
     struct migration_expected expected;
-    struct worker *worker;
-    atomic_bool is_cancelled;
-    /* The thread owns these while it copies. */
-    enum status status;
-    struct refusal refusal;
+    bool is_expected, is_done;
 };
 
 static bool is_source(const struct attempt *attempt)
@@ -44,87 +32,84 @@ static bool is_source(const struct attempt *attempt)
 
 /* --- reports --- */
 
-static void report_send(const struct attempt *attempt, Tccp__DiskTransfer *transfer,
-                        const char *failure)
+static void failure_report(const struct uplink *uplink, const struct disk_task *task,
+                           const char *why, bool may_retry)
 {
-    const struct disk_stream *stream = &attempt->stream;
+    Tccp__DiskTransfer transfer = TCCP__DISK_TRANSFER__INIT;
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
 
-    report.transfer = transfer;
-    report.detail = protobuf_string(failure);
+    log_event(LOG_WARNING, "disk-transfer-failed", "disk=%s detail=\"%s\"",
+              hex_short(digest_view(&task->place.disk)).text, why);
+    transfer.may_retry = may_retry;
+    report.transfer = &transfer;
+    report.detail = protobuf_string(why);
+    uplink_report(uplink, &task->place.disk, task->generation, &report);
+}
+
+static void state_report(const struct attempt *attempt)
+{
+    const struct disk_stream *stream = &attempt->stream;
+    Tccp__DiskTransfer transfer = TCCP__DISK_TRANSFER__INIT;
+    Tccp__VmReport report = TCCP__VM_REPORT__INIT;
+
+    if (attempt->is_expected) {
+        transfer.address = protobuf_string(attempt->config.address);
+        transfer.secret = protobuf_data(secret_view(&stream->secret));
+    }
+    transfer.arrived = attempt->is_done && !is_source(attempt);
+    report.transfer = &transfer;
     report.copied_size = atomic_load(&stream->copying.copied_size);
     report.copy_size = max_u64(report.copied_size, atomic_load(&stream->copying.size));
-    uplink_report(attempt->transfers->config.uplink, &stream->place.disk, stream->generation,
-                  &report);
-}
-
-static void attempt_report(const struct attempt *attempt)
-{
-    Tccp__DiskTransfer transfer = TCCP__DISK_TRANSFER__INIT;
-
-    if (attempt->phase == ATTEMPT_EXPECTING) {
-        transfer.address = protobuf_string(attempt->transfers->config.address);
-        transfer.secret = protobuf_data(secret_view(&attempt->stream.secret));
+    if (is_source(attempt) || attempt->is_expected || attempt->is_done) {
+        uplink_report(attempt->job.uplink, &stream->place.disk, stream->generation, &report);
     }
-    transfer.arrived = attempt->phase == ATTEMPT_DONE && !is_source(attempt);
-    report_send(attempt, &transfer, "");
 }
 
-static void attempt_fail(struct attempt *attempt, const char *why, bool may_retry)
+static void attempt_report(struct disk_job *job, enum disk_job_outcome outcome)
 {
-    Tccp__DiskTransfer transfer = TCCP__DISK_TRANSFER__INIT;
+    struct attempt *attempt = (struct attempt *)job;
+    char why[RECORD_DETAIL_SIZE];
 
-    log_event(LOG_WARNING, "disk-transfer-failed", "disk=%s detail=\"%s\"",
-              hex_short(digest_view(&attempt->stream.place.disk)).text, why);
-    attempt->phase = ATTEMPT_FAILED;
-    transfer.may_retry = may_retry;
-    report_send(attempt, &transfer, why);
+    attempt->is_done |= outcome == DISK_JOB_DONE;
+    if (outcome == DISK_JOB_RUNNING || outcome == DISK_JOB_DONE) {
+        state_report(attempt);
+    } else if (outcome == DISK_JOB_INTERRUPTED) {
+        failure_report(job->uplink, &job->task,
+                       "the connection to the migration port of the VM's node failed", true);
+    } else if (job->status == STATUS_UNTRUSTED) {
+        failure_report(job->uplink, &job->task, "its data was changed between the two nodes", true);
+    } else {
+        (void)snprintf(why, sizeof why, "%s its files: %.110s",
+                       is_source(attempt) ? "its node cannot read" : "the VM's node cannot store",
+                       job->status == STATUS_REFUSED ? job->refusal.detail
+                                                     : status_text(job->status));
+        failure_report(job->uplink, &job->task, why, false);
+    }
 }
 
 /* --- copying --- */
 
-static void copy_work(void *argument)
+static enum status attempt_work(struct disk_job *job)
 {
-    struct attempt *attempt = argument;
+    struct attempt *attempt = (struct attempt *)job;
+    enum status status = STATUS_CLOSED;
 
     if (!is_source(attempt)) {
-        attempt->status = disk_stream_receive(&attempt->stream, &attempt->refusal);
+        status = disk_stream_receive(&attempt->stream, &job->refusal);
     } else if (disk_stream_connect(&attempt->stream, attempt->address) == STATUS_OK) {
-        attempt->status = disk_stream_send(&attempt->stream, &attempt->refusal);
+        status = disk_stream_send(&attempt->stream, &job->refusal);
     }
-}
-
-static void copy_done(void *argument)
-{
-    struct attempt *attempt = argument;
-    char why[RECORD_DETAIL_SIZE];
-
     fd_close(&attempt->stream.socket);
-    if (atomic_load(&attempt->is_cancelled)) {
-        attempt->phase = ATTEMPT_FAILED;
-    } else if (attempt->status == STATUS_OK) {
-        attempt->phase = ATTEMPT_DONE;
-        attempt_report(attempt);
-    } else if (attempt->status == STATUS_CLOSED) {
-        attempt_fail(attempt, "the connection to the migration port of the VM's node failed", true);
-    } else if (attempt->status == STATUS_UNTRUSTED) {
-        attempt_fail(attempt, "its data was changed between the two nodes", true);
-    } else {
-        (void)snprintf(why, sizeof why, "%s its files: %.110s",
-                       is_source(attempt) ? "its node cannot read" : "the VM's node cannot store",
-                       attempt->status == STATUS_REFUSED ? attempt->refusal.detail
-                                                         : status_text(attempt->status));
-        attempt_fail(attempt, why, false);
-    }
+    return status;
 }
 
 static void copy_start(struct attempt *attempt)
 {
-    attempt->phase = ATTEMPT_COPYING;
-    attempt->status = STATUS_CLOSED;
-    if (worker_open(attempt->transfers->config.loop, 1, 1, &attempt->worker) != STATUS_OK ||
-        worker_submit(attempt->worker, copy_work, copy_done, attempt) != STATUS_OK) {
-        attempt_fail(attempt, "a node cannot start a thread", true);
+    const struct uplink *uplink = attempt->job.uplink;
+    const struct disk_task task = attempt->job.task;
+
+    if (disk_job_run(&attempt->job) != DISK_JOB_STARTED) {
+        failure_report(uplink, &task, "a node cannot start a thread", true);
     }
 }
 
@@ -140,14 +125,18 @@ static void on_channel(void *argument, UNUSED enum migration_channel channel, in
 {
     struct attempt *attempt = argument;
 
-    migration_port_forget(attempt->transfers->config.port, &attempt->expected);
+    migration_port_forget(attempt->config.port, &attempt->expected);
+    attempt->is_expected = false;
     attempt->stream.socket = fd;
     copy_start(attempt);
 }
 
 static void on_dropped(void *argument, UNUSED const char *reason)
 {
-    ((struct attempt *)argument)->phase = ATTEMPT_FAILED;
+    struct attempt *attempt = argument;
+
+    attempt->is_expected = false;
+    atomic_store(&attempt->job.is_cancelled, true);
 }
 
 static enum status source_expect(struct attempt *attempt)
@@ -163,163 +152,109 @@ static enum status source_expect(struct attempt *attempt)
                                     .tokens[CHANNEL_DISK] = disk_stream_token(&attempt->stream)};
     /* The port needs only a number that no migration has. */
     entropy_fill(&attempt->expected.migration, sizeof attempt->expected.migration);
-    TRY(migration_port_expect(attempt->transfers->config.port, &attempt->expected));
-    attempt->phase = ATTEMPT_EXPECTING;
-    attempt_report(attempt);
+    TRY(migration_port_expect(attempt->config.port, &attempt->expected));
+    attempt->is_expected = true;
+    state_report(attempt);
     return STATUS_OK;
 }
 
 /* --- attempts --- */
 
-static void attempt_free(struct attempt *attempt)
+static bool attempt_is_repeated_by(const struct disk_job *job, const struct disk_job *order)
 {
-    atomic_store(&attempt->is_cancelled, true);
-    worker_close(attempt->worker);
-    if (attempt->phase == ATTEMPT_EXPECTING) {
-        migration_port_forget(attempt->transfers->config.port, &attempt->expected);
+    const struct attempt *attempt = (const struct attempt *)job;
+    const struct attempt *next = (const struct attempt *)order;
+
+    return job->task.generation == order->task.generation &&
+           (!is_source(next) ||
+            (!attempt->is_done && secret_equal(secret_view(&next->stream.secret),
+                                               secret_view(&attempt->stream.secret))));
+}
+
+static void attempt_release(struct disk_job *job)
+{
+    struct attempt *attempt = (struct attempt *)job;
+
+    if (attempt->is_expected) {
+        migration_port_forget(attempt->config.port, &attempt->expected);
     }
-    (void)table_remove(&attempt->transfers->attempts, &attempt->stream.place.disk);
     fd_close(&attempt->stream.socket);
     secret_free(&attempt->stream.secret);
-    free(attempt);
 }
 
-bool disk_transfers_cancel(struct disk_transfers *transfers, const struct digest *disk)
+static void attempt_begin(const struct disk_transfers_config *config, const struct disk_task *task,
+                          const char *address, struct secret secret)
 {
-    struct attempt *attempt = table_find(&transfers->attempts, disk);
+    static const struct disk_job_calls calls = {sizeof(struct attempt), attempt_work,
+                                                attempt_report, attempt_is_repeated_by,
+                                                attempt_release};
+    struct disk_jobs *jobs = disk_service_jobs(config->disks);
+    struct attempt *attempt = disk_job_new(jobs, DISK_JOB_TRANSFER, task, &calls, NULL);
+    enum disk_job_start start;
 
-    if (attempt && attempt->phase == ATTEMPT_COPYING) {
-        atomic_store(&attempt->is_cancelled, true);
-        return false;
-    }
-    if (attempt) {
-        attempt_free(attempt);
-    }
-    return true;
-}
-
-static uint64_t registration_of(const struct disk_transfers *transfers)
-{
-    struct registrant_identity identity;
-
-    return uplink_identity(transfers->config.uplink, &identity) == STATUS_OK
-               ? identity.registration_id
-               : 0;
-}
-
-static void on_tick(void *argument)
-{
-    struct disk_transfers *transfers = argument;
-    struct attempt *attempt;
-    size_t cursor = 0;
-
-    while ((attempt = table_next(&transfers->attempts, &cursor))) {
-        const bool is_copying = attempt->phase == ATTEMPT_COPYING;
-
-        if (attempt->registration != registration_of(transfers) ||
-            (!is_copying && time_boot_ms() - attempt->commanded_ms > FORGET_AFTER_MS)) {
-            (void)disk_transfers_cancel(transfers, &attempt->stream.place.disk);
-        } else if (is_copying && is_source(attempt)) {
-            attempt_report(attempt);
-        }
-    }
-    if (transfers->attempts.count > 0) {
-        timer_start(transfers->timer, TICK_MS);
-    }
-}
-
-static size_t active_count(const struct disk_transfers *transfers)
-{
-    const struct attempt *attempt;
-    size_t cursor = 0, count = 0;
-
-    while ((attempt = table_next(&transfers->attempts, &cursor))) {
-        count += attempt->phase == ATTEMPT_EXPECTING || attempt->phase == ATTEMPT_COPYING;
-    }
-    return count;
-}
-
-static void attempt_begin(struct attempt *attempt, const Tccp__VmCommand *command)
-{
-    const struct disk_transfers_config *config = &attempt->transfers->config;
-    const Tccp__DiskTransfer *peer = command->transfer;
-    struct disk_stream *stream = &attempt->stream;
-
-    if (!config->storage || !disk_order_of_message(command->disk, &stream->order) ||
-        (peer && (!peer->address[0] || peer->secret.len != DISK_STREAM_SECRET_SIZE ||
-                  secret_copy(protobuf_view(peer->secret), &stream->secret) != STATUS_OK))) {
-        attempt_fail(attempt, "a node cannot carry out the coordinator's command", false);
-    } else if (!disk_service_claim_detached(config->disks, &stream->place.disk)) {
-        attempt_fail(attempt, "its files are still in use", true);
-    } else if (active_count(attempt->transfers) >= ATTEMPT_COUNT_MAX) {
-        attempt_fail(attempt, "a node is moving too many other disks", true);
-    } else if (peer) {
-        (void)snprintf(attempt->address, sizeof attempt->address, "%s", peer->address);
+    attempt->config = *config;
+    attempt->stream = (struct disk_stream){.place = task->place,
+                                           .order = task->order,
+                                           .generation = task->generation,
+                                           .secret = secret,
+                                           .copying.is_cancelled = &attempt->job.is_cancelled,
+                                           .socket = -1};
+    (void)snprintf(attempt->address, sizeof attempt->address, "%s", address);
+    start = disk_job_admit(&attempt->job);
+    if (start == DISK_JOB_BLOCKED && !disk_jobs_find(jobs, &task->place.disk, DISK_JOB_TRANSFER)) {
+        failure_report(config->uplink, task, "its files are still in use", true);
+    } else if (start == DISK_JOB_NO_ROOM) {
+        failure_report(config->uplink, task, "a node is moving too many other disks", true);
+    } else if (start == DISK_JOB_STARTED && *address) {
         copy_start(attempt);
-    } else if (!config->port) {
-        attempt_fail(attempt, "the operator has given the VM's node no migration-address", false);
-    } else if (source_expect(attempt) != STATUS_OK) {
-        attempt_fail(attempt, "the VM's node expects too many migrations", true);
+    } else if (start == DISK_JOB_STARTED && source_expect(attempt) != STATUS_OK) {
+        failure_report(config->uplink, task, "the VM's node expects too many migrations", true);
+        atomic_store(&attempt->job.is_cancelled, true);
     }
-}
-
-static bool is_repeated(const struct attempt *attempt, const Tccp__VmCommand *command)
-{
-    return attempt->phase != ATTEMPT_FAILED && attempt->stream.generation == command->generation &&
-           (!command->transfer || (attempt->phase == ATTEMPT_COPYING &&
-                                   secret_equal(protobuf_view(command->transfer->secret),
-                                                secret_view(&attempt->stream.secret))));
 }
 
 void disk_transfers_command(struct disk_transfers *transfers, const struct digest *disk,
                             const Tccp__VmCommand *command)
 {
-    struct attempt *attempt = table_find(&transfers->attempts, disk);
+    const struct disk_transfers_config *config = &transfers->config;
+    const Tccp__DiskTransfer *peer = command->transfer;
+    struct disk_task task = {.place = {.storage = config->storage, .disk = *disk},
+                             .generation = command->generation};
+    OWN(secret) struct secret secret = {0};
 
-    if (attempt && is_repeated(attempt, command)) {
-        attempt->commanded_ms = time_boot_ms();
-        attempt_report(attempt);
-        return;
+    if (!config->storage || !disk_order_of_message(command->disk, &task.order) ||
+        (peer && (!peer->address[0] || peer->secret.len != DISK_STREAM_SECRET_SIZE ||
+                  secret_copy(protobuf_view(peer->secret), &secret) != STATUS_OK))) {
+        failure_report(config->uplink, &task, "a node cannot carry out the coordinator's command",
+                       false);
+    } else if (disk_is_held(config->disks, disk)) {
+        failure_report(config->uplink, &task, "its files are still in use", true);
+    } else if (!peer && !config->port) {
+        failure_report(config->uplink, &task,
+                       "the operator has given the VM's node no migration-address", false);
+    } else {
+        attempt_begin(config, &task, peer ? peer->address : "", TAKE(secret));
     }
-    if (!disk_transfers_cancel(transfers, disk)) {
-        return;
-    }
-    attempt = malloc(sizeof *attempt);
-    ASSERT(attempt);
-    *attempt = (struct attempt){.stream = {.place = {transfers->config.storage, *disk},
-                                           .generation = command->generation,
-                                           .copying.is_cancelled = &attempt->is_cancelled,
-                                           .socket = -1},
-                                .transfers = transfers,
-                                .registration = registration_of(transfers),
-                                .commanded_ms = time_boot_ms()};
-    table_insert(&transfers->attempts, attempt);
-    timer_start(transfers->timer, 0);
-    attempt_begin(attempt, command);
+}
+
+bool disk_transfers_cancel(struct disk_transfers *transfers, const struct digest *disk)
+{
+    struct disk_jobs *jobs = disk_service_jobs(transfers->config.disks);
+
+    return !disk_jobs_find(jobs, disk, DISK_JOB_TRANSFER) ||
+           disk_jobs_make_way(jobs, disk, DISK_JOB_ERASE);
 }
 
 struct disk_transfers *disk_transfers_new(const struct disk_transfers_config *config)
 {
-    struct disk_transfers *transfers = calloc(1, sizeof *transfers);
+    struct disk_transfers *transfers = malloc(sizeof *transfers);
 
     ASSERT(transfers);
     transfers->config = *config;
-    TABLE_INIT(&transfers->attempts, struct attempt, stream.place.disk);
-    ASSERT(timer_new(config->loop, on_tick, transfers, &transfers->timer) == STATUS_OK);
     return transfers;
 }
 
 void disk_transfers_free(struct disk_transfers *transfers)
 {
-    struct attempt *attempt;
-
-    if (!transfers) {
-        return;
-    }
-    while ((attempt = table_first(&transfers->attempts))) {
-        attempt_free(attempt);
-    }
-    timer_free(transfers->timer);
-    table_free(&transfers->attempts);
     free(transfers);
 }

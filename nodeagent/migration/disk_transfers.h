@@ -1,9 +1,9 @@
 /*
  * This node's part in moving detached disks (docs/internals/disk-protocol.md, "Moving a detached
- * disk"). Each attempt runs on a thread of its own.
+ * disk"). Each attempt is a job (nodeagent/disk/disk_jobs.h).
  *
  * Invariants:
- * - A disk has at most one attempt at a time, and none begins while a VM or a task has its files.
+ * - A disk has at most one attempt at a time, and none begins while a VM or a job has its files.
  * - An attempt ends with the registration under which it began.
  * - Nothing is retried here. The coordinator repeats its command, which begins the next attempt.
  */
@@ -26,7 +26,7 @@ struct disk_transfers_config {
 };
 
 struct disk_transfers *disk_transfers_new(const struct disk_transfers_config *config);
-/* Waits for the threads. Accepts NULL. */
+/* The attempts end with disk_service_stop(), which has to precede the port's end. Accepts NULL. */
 void disk_transfers_free(struct disk_transfers *transfers);
 
 /* Handles VM_ACTION_TRANSFER. */
