@@ -37,3 +37,5 @@ tests_simulation_cluster_3_LDADD = $(SIMULATION_LDADD)
 tests_simulation_cluster_5_SOURCES = %D%/main.c
 tests_simulation_cluster_5_CPPFLAGS = $(AM_CPPFLAGS) $(RAFT_CFLAGS) -DCHECK_REPLICAS=5 -DCHECK_FIRST=601 -DCHECK_LAST=1000
 tests_simulation_cluster_5_LDADD = $(SIMULATION_LDADD)
+
+include tests/simulation/storage/local.mk
