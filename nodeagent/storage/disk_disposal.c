@@ -24,7 +24,8 @@ static bool is_obsolete(const struct stored_survey *files, const struct disk_sta
     if (grounds->is_deleted && recorded->writer != 0) {
         return true;
     }
-    if (grounds->keeps_newer && files->writer > recorded->writer) {
+    /* Files whose writer is unknown are newer than none at all. */
+    if (grounds->keeps_newer && (files->writer > recorded->writer || recorded->writer == 0)) {
         return false;
     }
     return files->move_era == grounds->era && files->writer <= grounds->generation;

@@ -360,7 +360,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->exports = export_jobs_new(context, config->store_logins);
     self->snapshots = snapshot_jobs_new(context, self->labels, self->exports);
     self->backups = backup_jobs_new(context, self->keys, config->store_logins);
-    self->cleanup = disk_cleanup_new(context, self->exports);
+    self->cleanup = disk_cleanup_new(context, self->exports, self->listings);
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
     self->migrations = migrations_new(context, self->keys, self->snapshots, config->leases);

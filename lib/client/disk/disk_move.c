@@ -46,7 +46,8 @@ static enum exit_code move_follow(struct client_session *session, const struct d
         if (!disk->moving) {
             progress_hide(progress);
             return client_fail(session_context(session), EXIT_FAILED,
-                               "the disk is still where it was: repeat the command to try again",
+                               "the disk has not moved: repeat the command, or look for its files "
+                               "with `tccpctl vm disk copies`",
                                "cannot move the disk %s to the node of %s: %s", disk->name,
                                vm->name, disk->detail);
         }

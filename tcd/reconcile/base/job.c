@@ -53,8 +53,11 @@ static const struct job_rule {
 
 struct job job_begin(enum job_kind kind, struct job_attempt attempt, uint64_t now_ms)
 {
-    return (struct job){
-        .kind = kind, .attempt = attempt, .wanted_ms = now_ms, .copy.advanced_ms = now_ms};
+    return (struct job){.kind = kind,
+                        .attempt = attempt,
+                        .begun_ms = now_ms,
+                        .wanted_ms = now_ms,
+                        .copy.advanced_ms = now_ms};
 }
 
 void job_fail(struct job *job, const char *detail)

@@ -55,7 +55,7 @@ struct copy_status {
 struct job {
     enum job_kind kind;
     struct job_attempt attempt;
-    uint64_t wanted_ms, sent_ms, proposed_ms;
+    uint64_t begun_ms, wanted_ms, sent_ms, proposed_ms;
     struct copy_status copy;
     enum job_outcome outcome;
     unsigned interruption_count;

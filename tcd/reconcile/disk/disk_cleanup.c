@@ -1,5 +1,6 @@
 #include "tcd/reconcile/disk/disk_cleanup.h"
 
+#include "lib/base/arithmetic.h"
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
@@ -14,15 +15,16 @@ struct cleanup_record {
 struct disk_cleanup {
     struct reconcile_context *context;
     struct export_jobs *exports;
+    struct disk_listings *listings;
     struct record_map *records;
 };
 
 struct disk_cleanup *disk_cleanup_new(struct reconcile_context *context,
-                                      struct export_jobs *exports)
+                                      struct export_jobs *exports, struct disk_listings *listings)
 {
     struct disk_cleanup *cleanup = context_allocate(context, sizeof *cleanup);
 
-    *cleanup = (struct disk_cleanup){.context = context, .exports = exports};
+    *cleanup = (struct disk_cleanup){.context = context, .exports = exports, .listings = listings};
     cleanup->records =
         record_map_new(context, RECORD_PER_DISK, sizeof(struct cleanup_record), NULL);
     return cleanup;
@@ -33,14 +35,64 @@ static struct cleanup_record *record_get(struct disk_cleanup *cleanup, const str
     return record_map_get(cleanup->records, &disk->id);
 }
 
+/* Returns 0 if the node has not listed the disk. */
+static uint64_t listed_writer(const struct disk_cleanup *cleanup, const struct disk *disk,
+                              uint64_t recorded_writer)
+{
+    for (const struct listed_copy *copy = disk_listings_find(cleanup->listings, &disk->id); copy;
+         copy = copy->next) {
+        if (copy->place->node == disk->node && copy->stored.area == COPY_AREA_LIVE) {
+            /* The file that names the writer may be missing. */
+            return copy->stored.writer != 0 ? copy->stored.writer : recorded_writer;
+        }
+    }
+    return 0;
+}
+
+/* Finds the last writer whose data the disk's own node holds. Returns false while that node has yet
+ * to show it, in a listing that is younger than the job. */
+static bool obsolete_writer_find(struct disk_cleanup *cleanup, const struct disk *disk,
+                                 const struct job *job, uint64_t *ret_writer)
+{
+    const struct registry *registry = context_registry(cleanup->context);
+    const struct node *home = registry_node(registry, disk->node);
+
+    /* While a restore is pending, the state is the snapshot's. */
+    *ret_writer = max_u64(disk->state.writer, disk->snapshots.before_restore.writer);
+    if (!disk->is_data) {
+        return true;
+    }
+    if (!home || !home->in_manifest || home->standing == NODE_REVOKED) {
+        *ret_writer = 0;
+        return !node_heir(registry, home);
+    }
+    /* Older agents neither list their disks nor move detached ones. */
+    if (!node_has(home, CAPABILITY_DETACHED_MOVES)) {
+        return true;
+    }
+    if (!disk_listings_refresh_own(cleanup->listings, home, job->begun_ms)) {
+        return false;
+    }
+    *ret_writer = listed_writer(cleanup, disk, *ret_writer);
+    return true;
+}
+
 void disk_cleanup_erase(struct disk_cleanup *cleanup, const struct disk *disk,
                         const struct node *node)
 {
     const struct job_attempt attempt = {.generation = disk_generation(disk), .node = node->id};
     struct job *job = job_pursue(cleanup->context, disk, JOB_ERASE, attempt);
+    const bool is_stale = !disk_is_deleted(disk);
+    uint64_t writer = 0;
 
-    if (job_order_is_due(cleanup->context, job, node)) {
-        export_jobs_collect(cleanup->exports, disk, node);
+    if ((is_stale && !obsolete_writer_find(cleanup, disk, job, &writer)) ||
+        !job_order_is_due(cleanup->context, job, node)) {
+        return;
+    }
+    export_jobs_collect(cleanup->exports, disk, node);
+    if (is_stale) {
+        disk_commands_erase_stale(cleanup->context, disk, node, writer);
+    } else {
         disk_commands_order(cleanup->context, disk, node, job, NULL);
     }
 }

@@ -97,7 +97,9 @@ struct disk_command {
     struct second_disk_orders seconds;
     const struct image_store *store;      /* NULL: none */
     const struct vm_snapshots *snapshots; /* of a command that removes files; else NULL */
-    Tccp__DiskTransfer *offer;            /* NULL: none */
+    bool is_stale;                        /* It erases a stale copy, but none of a later writer. */
+    uint64_t obsolete_writer;
+    Tccp__DiskTransfer *offer; /* NULL: none */
 };
 
 static enum status send_command(struct reconcile_context *context, const struct node *node,
@@ -127,13 +129,13 @@ static enum status send_command(struct reconcile_context *context, const struct 
     if (command->disk && command->action != ACTION(TRANSFER)) {
         message.deleted = command->disk->is_to_erase && !leftover_on(command->disk, node->id);
         message.keep_files = message.deleted && command->disk->keeps_files;
-        /* While a restore is pending, all files are newer than the recorded state. */
-        message.keep_newer =
-            !message.deleted && command->disk->snapshots.restore == 0 &&
-            registry_perimeter(context_registry(context))->rollback_suspected_s != 0;
+        message.keep_newer = command->is_stale;
     }
     if (command->disk) {
         order = disk_order_of(command->disk);
+        if (command->is_stale) {
+            order.state = (struct disk_state){.writer = command->obsolete_writer};
+        }
         message.disk = disk_order_to_message(&order, &room);
     }
     message.n_second_disks = command->seconds.count;
@@ -195,9 +197,20 @@ void disk_commands_order(struct reconcile_context *context, const struct disk *d
 
     if (job->kind == JOB_SNAPSHOT) {
         command.joint_count = snapshot_joint_count(disk);
-    } else if (job->kind == JOB_COLLECT || (job->kind == JOB_ERASE && !disk_is_deleted(disk))) {
+    } else if (job->kind == JOB_COLLECT) {
         command.snapshots = &disk->snapshots;
     }
+    (void)send_command(context, node, &command);
+}
+
+void disk_commands_erase_stale(struct reconcile_context *context, const struct disk *disk,
+                               const struct node *node, uint64_t obsolete_writer)
+{
+    struct disk_command command = command_about(disk, ACTION(ERASE), 0, NULL);
+
+    command.snapshots = &disk->snapshots;
+    command.is_stale = true;
+    command.obsolete_writer = obsolete_writer;
     (void)send_command(context, node, &command);
 }
 

@@ -24,6 +24,10 @@ void disk_commands_send_label(struct reconcile_context *context, const struct di
 void disk_commands_order(struct reconcile_context *context, const struct disk *disk,
                          const struct node *node, const struct job *job,
                          const struct image_store *store);
+/* Orders the erasure of a disk that is not deleted. The node sets its copy aside instead if it has
+ * a later writer than this one, or if this is 0. */
+void disk_commands_erase_stale(struct reconcile_context *context, const struct disk *disk,
+                               const struct node *node, uint64_t obsolete_writer);
 void disk_commands_unexport(struct reconcile_context *context, const struct disk *disk,
                             const struct node *node, uint64_t number,
                             const struct image_store *store);

@@ -363,6 +363,12 @@ enum listing_state disk_listings_refresh(struct disk_listings *listings, const s
     return local == LISTING_FRESH || shared == LISTING_PENDING ? shared : local;
 }
 
+bool disk_listings_refresh_own(struct disk_listings *listings, const struct node *node,
+                               uint64_t since_ms)
+{
+    return listing_refresh(listing_get(listings, node, ""), since_ms) == LISTING_FRESH;
+}
+
 void disk_listings_tick(struct disk_listings *listings)
 {
     struct listing *listing;

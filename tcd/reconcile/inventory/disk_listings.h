@@ -68,6 +68,9 @@ enum listing_state {
 /* Has the node's directories listed, unless that has begun since this time. */
 enum listing_state disk_listings_refresh(struct disk_listings *listings, const struct node *node,
                                          uint64_t since_ms);
+/* The same for the node's own directory alone. Returns true once that listing is there. */
+bool disk_listings_refresh_own(struct disk_listings *listings, const struct node *node,
+                               uint64_t since_ms);
 /* Whether the node may hold disks that a recovery has forgotten, and has not listed them. */
 bool disk_listings_await(struct disk_listings *listings, const struct node *node);
 /* The same for a node that is not awaited, because it was revoked or has left the manifest. */

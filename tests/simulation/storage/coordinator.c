@@ -2,11 +2,11 @@
  * The coordinator: the real registry, reconciler and request handlers on a log that is only a
  * queue. The release of keys, the proof of a launch and the nodes' leases are played.
  */
+#include "lib/perimeter/era.h"
+#include "tcd/core/disk/second_disks.h"
 #include "tcd/reconcile/base/throttle.h"
 #include "tcd/reconcile/key/key_release.h"
 #include "tcd/reconcile/node_messages.h"
-#include "tcd/core/disk/second_disks.h"
-#include "lib/perimeter/era.h"
 #include "tests/simulation/storage/world.h"
 
 #include <stdlib.h>

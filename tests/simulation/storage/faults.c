@@ -102,7 +102,8 @@ static void on_fault_due(UNUSED void *argument)
         const enum fault fault = (enum fault)draw_weighted(weights, FAULT_COUNT);
 
         strike(fault, draw(NODE_COUNT));
-        later(draw(PAUSE_MAX_MS) * (fault >= FAULT_UNNOTICED_ROLLBACK ? 6 : 1), on_fault_due, NULL);
+        later(draw(fault >= FAULT_UNNOTICED_ROLLBACK ? 6 * PAUSE_MAX_MS : PAUSE_MAX_MS),
+              on_fault_due, NULL);
     }
 }
 

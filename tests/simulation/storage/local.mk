@@ -1,5 +1,6 @@
 # README.md in this directory says what is real, and how to run it by hand.
 check_PROGRAMS += %D%/simulate
+TESTS += %D%/simulate
 tests_simulation_storage_simulate_SOURCES = \
 	%D%/agents.c \
 	%D%/bucket.c \

@@ -4,9 +4,9 @@
  * Runs the seeds from FIRST to LAST. With -v it prints all that happens, and stops as soon as data
  * is lost. Without arguments it is a test.
  */
+#include "lib/base/format.h"
 #include "lib/base/log.h"
 #include "lib/protocol/vm/boot_data.h"
-#include "lib/base/format.h"
 #include "tests/simulation/storage/world.h"
 #include "tests/support/vm/vm.h"
 

@@ -6,9 +6,9 @@
  * its connection, because agents rely on that.
  */
 #include "lib/base/arithmetic.h"
+#include "lib/base/descriptor.h"
 #include "nodeagent/migration/disk_stream.h"
 #include "nodeagent/migration/migration_port.h"
-#include "lib/base/descriptor.h"
 #include "tests/simulation/storage/world.h"
 
 #include <poll.h>

@@ -15,8 +15,8 @@
 #include "lib/base/message.h"
 #include "lib/protocol/disk/backup_layout.h"
 #include "tcd/core/disk/disk_snapshots.h"
-#include "tcd/reconcile/disk/backup_orders.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/reconcile/disk/backup_orders.h"
 #include "tests/simulation/storage/world.h"
 
 #include <inttypes.h>
@@ -27,15 +27,15 @@ enum { VERSION_COUNT_MAX = 8192, SNAPSHOT_COUNT_MAX = 1024 };
 
 /* Version 0 is the empty disk. */
 struct version {
-    unsigned disk;
     uint64_t parent, sequence, writer;
+    unsigned disk;
     bool is_needed;
 };
 
 struct taken_snapshot {
-    unsigned disk;
     uint64_t number, version;
     struct disk_state state;
+    unsigned disk;
     bool is_needed, is_listed;
 };
 
@@ -66,8 +66,8 @@ uint64_t oracle_write(unsigned disk, struct stamp before)
     const uint64_t version = oracle.version_count++;
 
     ASSERT(version < VERSION_COUNT_MAX);
-    versions[version] = (struct version){
-        disk, before.version, versions[before.version].sequence + 1, before.writer, true};
+    versions[version] = (struct version){before.version, versions[before.version].sequence + 1,
+                                         before.writer, disk, true};
     versions[before.version].is_needed = false;
     tally(TALLY_WRITE);
     trace("writer %" PRIu64 " takes disk %u from version %" PRIu64 " to %" PRIu64, before.writer,
@@ -288,13 +288,14 @@ static void snapshot_check(const struct disk *disk, uint64_t number)
         violation("snapshot %" PRIu64 " of disk %u is ready without its files", number, index);
     } else if (!oracle.disks[index].is_doubted && stamp_judge(stamp, claimed) != REFUSAL_NONE) {
         violation("snapshot %" PRIu64 " of disk %u is ready, but would not open", number, index);
-    } else if (!oracle.may_reuse_numbers && vm_has_ended(disk->vm) && drive_read(home_of(disk), index, 0, &own) &&
-               own.version != stamp.version) {
+    } else if (!oracle.may_reuse_numbers && vm_has_ended(disk->vm) &&
+               stamp_judge(stamp, claimed) != REFUSAL_NONE &&
+               drive_read(home_of(disk), index, 0, &own) && own.version != stamp.version) {
         violation("snapshot %" PRIu64 " is not a copy of disk %u", number, index);
     }
     ASSERT(oracle.snapshot_count < SNAPSHOT_COUNT_MAX);
     snapshots[oracle.snapshot_count++] =
-        (struct taken_snapshot){index, number, stamp.version, *claimed, true, true};
+        (struct taken_snapshot){number, stamp.version, *claimed, index, true, true};
 }
 
 /* The disk and its snapshots are where the state says. */

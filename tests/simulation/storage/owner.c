@@ -1,9 +1,9 @@
 /* The owner of all VMs, who calls the real request handlers as tccpctl would. It picks requests
  * that are likely to be accepted, and does not mind a refusal. */
 #include "lib/base/message.h"
+#include "lib/protocol/disk/disk_message.h"
 #include "tcd/admin/admin_requests.h"
 #include "tcd/core/disk/disk_snapshots.h"
-#include "lib/protocol/disk/disk_message.h"
 #include "tests/simulation/storage/world.h"
 
 #include <stdio.h>

@@ -147,7 +147,9 @@ uint64_t replaced_time_wall_s(void)
 REPLACE(time);
 time_t replaced_time(time_t *ret_time)
 {
-    ASSERT(!ret_time);
+    if (ret_time) {
+        *ret_time = (time_t)now_s();
+    }
     return (time_t)now_s();
 }
 

@@ -171,6 +171,40 @@ move_meets() {
     reads web
 }
 
+@test "a move that is repeated after a rollback does not erase the only copy" {
+    only_with_all
+    process_signal tc1 -STOP
+    cp -a tc1/state saved-state
+    process_signal tc1 -CONT
+    customer vm disk attach db data
+    has_left n2
+    for name in n1 n2 tc1; do
+        process_end "$name"
+    done
+    rm -r tc1/state .local/state/tccp
+    mv saved-state tc1/state
+    for name in tc1 n1 n2; do
+        perimeter_start "$name"
+    done
+    eventually 60 tc1 -- customer user enroll --wait
+    nodes_serve
+    [ "$(disk .node)" = n2 ]
+
+    # Under the same generation, the destination might report the earlier arrival in time.
+    customer vm disk attach web data
+    customer vm disk detach web data
+    run -1 customer vm disk attach db data
+    [[ $output == *"they are missing"*"vm disk copies"* ]]
+    eventually 30 n1 tc1 -- test ! -e "$(files n1)"
+    [ -s "$(files n1 set-aside)/0.tree" ]
+    customer vm disk copies | grep set-aside
+
+    mv "$(files n1 set-aside)" "$(files n2)"
+    rmdir n1/state/disks/set-aside
+    customer vm disk attach web data
+    reads web
+}
+
 @test "after a recovery, moves and deletions erase what is known and set the rest aside" {
     local file
 

@@ -180,6 +180,15 @@ TEST(after_a_rollback_a_copy_that_is_newer_than_the_disk_is_not_erased_as_stale)
     assert_true(is_set_aside());
 }
 
+TEST(a_copy_without_a_known_writer_is_not_erased_if_the_disks_node_has_none)
+{
+    grounds = (struct disposal_grounds){.generation = 6, .keeps_newer = true};
+    recorded.state.writer = 0;
+    assert_true(holds("rm $id/keys"));
+    dispose();
+    assert_true(holds("grep -qs precious set-aside/$id/0.data"));
+}
+
 TEST(an_owner_erases_a_disk_unless_the_coordinator_takes_it_for_blank)
 {
     grounds.is_deleted = true;

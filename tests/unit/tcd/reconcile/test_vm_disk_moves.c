@@ -94,26 +94,16 @@ TEST(a_move_lasts_as_long_as_its_source_sends_more_memory)
     assert_string_equal(vm()->detail, "it takes too long");
 }
 
-TEST(after_a_suspected_rollback_a_leftover_is_not_erased_if_it_is_newer)
-{
-    begin_move();
-    fixture_must(&world.core, fixture_command(&world.core, COMMAND_ROLLBACK_SUSPECTED));
-    (void)report(1, EVENT(MIGRATION_FAILED), (struct disk_state){0});
-    (void)report(0, EVENT(RESUMED), (struct disk_state){0});
-    say_status(FIXTURE_DISK_SIZE, "");
-    assert_string_equal(report(1, EVENT(DESTROYED), (struct disk_state){0}),
-                        "erase@1 1/0 1G unless newer;");
-}
-
 TEST(a_leftover_is_erased_as_soon_as_its_copy_is_destroyed_and_until_its_node_says_so)
 {
     begin_move();
     (void)report(1, EVENT(MIGRATION_FAILED), (struct disk_state){0});
     (void)report(0, EVENT(RESUMED), (struct disk_state){0});
     say_status(FIXTURE_DISK_SIZE, "");
-    assert_string_equal(report(1, EVENT(DESTROYED), (struct disk_state){0}), "erase@1 1/0 1G;");
+    assert_string_equal(report(1, EVENT(DESTROYED), (struct disk_state){0}),
+                        "erase@1 1/0 1G unless newer;");
     (void)report(0, EVENT(DISK_ERASED), (struct disk_state){0});
-    assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G;");
+    assert_string_equal(told_after(LATER_MS), "erase@1 1/0 1G unless newer;");
     (void)report(1, EVENT(DISK_ERASED), (struct disk_state){0});
     assert_string_equal(told_after(LATER_MS), "");
 }
