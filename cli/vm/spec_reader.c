@@ -335,6 +335,7 @@ static enum exit_code field_read(const struct spec_text *given, const struct lau
     case VM_FIELD_DISKS:
         return disks_leave_out(given, &source->spec, spec);
     case VM_FIELD_DIGEST:
+    case VM_FIELD_LABELS: /* A file may list none, so options and files have their own readers. */
         break;
     }
     return EXIT_DONE;

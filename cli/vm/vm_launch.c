@@ -66,16 +66,20 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
     return exit_code == EXIT_DONE && places->node_count == 0 ? EXIT_FAILED : exit_code;
 }
 
-/* Labels are signed for the VM's id, and follow its launch in a request of their own. */
+/* Labels are signed for the VM's id, and follow its launch in a request of their own. A VM that has
+ * had labels since an earlier attempt keeps those. */
 static enum exit_code launched_label(const struct cli *cli, struct client_session *session,
-                                     const struct launch_job *launch,
-                                     const struct vm_labels *labels)
+                                     const struct launch_job *launch)
 {
     OWN(owned_vm) struct owned_vm vm = {0};
-    enum exit_code exit_code = vm_owner_open(session, hex_digest(&launch->record.vm).text, &vm);
+    enum exit_code exit_code;
 
-    if (exit_code == EXIT_DONE) {
-        exit_code = owned_labels_set(session, &vm, labels);
+    if (launch->spec.labels.count == 0) {
+        return EXIT_DONE;
+    }
+    exit_code = vm_owner_open(session, hex_digest(&launch->record.vm).text, &vm);
+    if (exit_code == EXIT_DONE && vm.status->signed_labels.len == 0) {
+        exit_code = owned_labels_set(session, &vm, &launch->spec.labels);
     }
     if (exit_code != EXIT_DONE) {
         client_alert(&cli->client, "labels-not-set",
@@ -96,22 +100,27 @@ static enum exit_code launch_run(struct cli *cli, struct client_session *session
     struct launch_job launch = {
         .client = &cli->client, .source = source, .request = &input.request};
     struct verified_proof proof;
-    struct vm_labels labels;
+    enum exit_code exit_code;
 
-    CLI_TRY(label_options_read(cli, &labels));
     CLI_TRY(launch_input_read(&given, source, &input));
+    CLI_TRY(label_options_read(cli, &input.request.spec.labels));
     CLI_TRY(launch_job_prepare(&launch));
     if (!session) {
         CLI_TRY(cli_session_open(cli, false, &own_session));
         session = own_session;
     }
-    CLI_TRY(labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
+    CLI_TRY(launch.spec.labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
     if (option_is_set(cli, "dry-run")) {
         CLI_TRY(launch_try(session, &launch, &response));
         return places_show(cli, response->launch_places);
     }
-    CLI_TRY(launch_perform(session, &launch));
-    CLI_TRY(labels.count > 0 ? launched_label(cli, session, &launch, &labels) : EXIT_DONE);
+    exit_code = launch_perform(session, &launch);
+    /* The attempt that got no answer has launched the VM, but has not labelled it. */
+    if (input.request.is_repeat && session_refusal(session) == REFUSAL_ALREADY_EXISTS) {
+        (void)launched_label(cli, session, &launch);
+    }
+    CLI_TRY(exit_code);
+    CLI_TRY(launched_label(cli, session, &launch));
     if (!option_is_set(cli, "wait")) {
         return launched_show(cli, &launch);
     }

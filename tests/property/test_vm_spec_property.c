@@ -96,6 +96,10 @@ static void field_draw(const struct vm_field *field, struct vm_spec *spec)
         *spec->disks = vm_spec_of_image(&world.vm->manifest).disks[draw(2)];
         spec->disk_count = 1;
         break;
+    case VM_FIELD_LABELS:
+        assert_ok(vm_labels_put(&spec->labels, &(struct vm_label){"env", "a=b"}, NULL));
+        assert_ok(vm_labels_put(&spec->labels, &(struct vm_label){"bare", ""}, NULL));
+        break;
     }
 }
 
@@ -215,6 +219,21 @@ static enum status request_make(const struct vm_spec *spec, struct bytes *ret_re
         &vm->scope, &vm->by_customer, ret_request);
 }
 
+static void labels_send(const struct vm_labels *labels)
+{
+    const struct vm_fixture *vm = world.vm;
+    Tccp__VmLabelsSet message = TCCP__VM_LABELS_SET__INIT;
+    OWN(bytes) struct bytes document = {0};
+
+    assert_ok(signed_labels_make(&registry_perimeter(world.core.registry)->id, &vm->vm, 1, labels,
+                                 vm->cust_sign, &document));
+    message.vm = protobuf_data(digest_view(&vm->vm));
+    message.labels = protobuf_data(bytes_view(&document));
+    assert_string_equal(
+        ask(vm->customer, admin_vm_labels_set, &(Tccp__AdminRequest){.vm_labels_set = &message}),
+        "none");
+}
+
 /* Sends the trial's request with what `spec` puts beside it. Returns the name of the refusal. */
 static const char *launch(const struct vm_spec *spec)
 {
@@ -223,6 +242,7 @@ static const char *launch(const struct vm_spec *spec)
     Tccp__VmLaunch message = TCCP__VM_LAUNCH__INIT;
     Tccp__LaunchDisk disk = TCCP__LAUNCH_DISK__INIT, *disks[] = {&disk};
     OWN(bytes) struct bytes deed = {0};
+    const char *verdict;
     struct digest id;
 
     assert_true(spec->disk_count <= ARRAY_SIZE(disks));
@@ -239,7 +259,12 @@ static const char *launch(const struct vm_spec *spec)
     message.request = protobuf_data(bytes_view(&trial.request));
     message.node = protobuf_string("node-0");
     vm_spec_to_launch(spec, &message);
-    return ask(vm->customer, admin_vm_launch, &(Tccp__AdminRequest){.vm_launch = &message});
+    verdict = ask(vm->customer, admin_vm_launch, &(Tccp__AdminRequest){.vm_launch = &message});
+    if (strcmp(verdict, "none") == 0 && spec->labels.count > 0 &&
+        registry_level(world.core.registry) >= LEVEL_VM_LABELS) {
+        labels_send(&spec->labels);
+    }
+    return verdict;
 }
 
 static void for_each_seed(void (*check)(void))

@@ -67,6 +67,8 @@ static void unsigned_settings_override(struct launch_job *launch)
         if (is_given && field->type == VM_FIELD_DISKS) {
             launch->spec.disk_count = given->disk_count;
             memcpy(launch->spec.disks, given->disks, sizeof given->disks);
+        } else if (is_given && field->type == VM_FIELD_LABELS) {
+            launch->spec.labels = given->labels;
         } else if (is_given && field->option == MACHINE_VTPM && !is_signed) {
             machine->options = given->machine.options & MACHINE_VTPM;
         }

@@ -66,6 +66,8 @@ const struct vm_field vm_fields[] = {
      .type = VM_FIELD_POLICY},
     {"disk", .type = VM_FIELD_DISKS, .json_key = "second_disks", .format = FEATURE_SETUP,
      .is_repeatable = true},
+    {"label", .type = VM_FIELD_LABELS, .json_key = "labels", .is_repeatable = true,
+     NOT_IN_BACKUPS("a VM from this backup has no labels, unless you give it --label")},
     {"kernel-profile", MEMBER(VM_FIELD_DIGEST, kernel_profile)},
     {0},
 };
@@ -168,6 +170,8 @@ bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
                firewall_equal(&one->firewall, &other->firewall);
     case VM_FIELD_DISKS:
         return disks_equal(one, other);
+    case VM_FIELD_LABELS:
+        return vm_labels_equal(&one->labels, &other->labels);
     }
     return false;
 }

@@ -11,6 +11,7 @@
 
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/policy_change.h"
+#include "lib/protocol/vm/vm_labels.h"
 
 struct vm_spec_disk {
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
@@ -28,6 +29,7 @@ struct vm_spec {
     struct digest kernel_profile; /* the image's, or the one that an owner has added */
     unsigned disk_count;
     struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
+    struct vm_labels labels; /* They follow the launch in a request of their own. */
 };
 
 enum vm_field_type {
@@ -44,6 +46,7 @@ enum vm_field_type {
     VM_FIELD_NETWORKS,
     VM_FIELD_FIREWALL,
     VM_FIELD_DISKS,
+    VM_FIELD_LABELS,
 };
 
 /* The ways in which a VM is made again from what was kept of it. Sets of them are bits. */

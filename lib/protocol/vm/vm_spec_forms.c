@@ -1,12 +1,17 @@
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 #include "lib/base/fields.h"
+#include "lib/base/protobuf.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* vCPUs (u32) | memory (u64) | vTPM (u8) | a bit for each of the image's disks left out (u8) */
-enum { UNSIGNED_SETTINGS_SIZE = 14 };
+/* vCPUs (u32) | memory (u64) | vTPM (u8) | a bit for each of the image's disks left out (u8). The
+ * labels follow in the order of their keys, each as KEY=VALUE after its size (u16). */
+enum {
+    UNSIGNED_SETTINGS_SIZE = 14,
+    LABEL_WORD_SIZE_MAX = LABEL_KEY_SIZE_MAX + 1 + LABEL_VALUE_SIZE_MAX,
+};
 _Static_assert(SECOND_DISK_COUNT_MAX <= 8, "a byte has a bit for each data disk");
 
 static void disk_append(struct vm_spec *spec, const char *name, uint64_t size)
@@ -87,14 +92,15 @@ struct vm_machine vm_machine_of_launch(const struct launch_request *request,
 enum status vm_spec_to_record(const struct vm_spec *spec, const struct image_manifest *manifest,
                               struct bytes *ret_unsigned)
 {
-    OWN(writer) struct writer writer = writer_new(UNSIGNED_SETTINGS_SIZE);
+    OWN(writer) struct writer writer = writer_new(UNSIGNED_SETTINGS_SIZE + SIGNED_LABELS_SIZE_MAX);
     const struct vm_machine machine = unsigned_machine(spec);
     unsigned left_out = 0;
 
     for (unsigned i = 0; i < manifest->second_disk_count; i++) {
         left_out |= vm_spec_find_disk(spec, manifest->second_disks[i].name) ? 0 : 1U << i;
     }
-    if (!machine.vcpu_count && !machine.memory_size && !machine.options && !left_out) {
+    if (!machine.vcpu_count && !machine.memory_size && !machine.options && !left_out &&
+        spec->labels.count == 0) {
         *ret_unsigned = (struct bytes){0};
         return STATUS_OK;
     }
@@ -102,7 +108,35 @@ enum status vm_spec_to_record(const struct vm_spec *spec, const struct image_man
     writer_u64(&writer, machine.memory_size);
     writer_u8(&writer, machine.options == MACHINE_VTPM);
     writer_u8(&writer, (uint8_t)left_out);
+    for (unsigned i = 0; i < spec->labels.count; i++) {
+        const struct vm_label *label = &spec->labels.items[i];
+        char word[LABEL_WORD_SIZE_MAX + 1];
+
+        (void)snprintf(word, sizeof word, "%s=%s", label->key, label->value);
+        writer_sized16(&writer, view_string(word));
+    }
     return writer_take(&writer, ret_unsigned);
+}
+
+static enum status labels_read(struct reader *reader, struct vm_labels *labels)
+{
+    while (reader->left > 0) {
+        const struct view text = reader_sized16(reader, LABEL_WORD_SIZE_MAX);
+        char copy[LABEL_WORD_SIZE_MAX + 1] = "";
+        struct label_word word;
+
+        if (text.size > 0) {
+            memcpy(copy, text.data, text.size);
+        }
+        if (strlen(copy) != text.size ||
+            label_word_parse(copy, LABEL_PAIR, &word, NULL) != STATUS_OK ||
+            (labels->count > 0 &&
+             strcmp(labels->items[labels->count - 1].key, word.label.key) >= 0) ||
+            vm_labels_put(labels, &word.label, NULL) != STATUS_OK) {
+            return STATUS_MALFORMED;
+        }
+    }
+    return STATUS_OK;
 }
 
 static struct vm_spec spec_of_request(const struct launch_request *request)
@@ -132,7 +166,7 @@ enum status vm_spec_of_record(const struct launch_request *request, struct view 
     const unsigned left_out = reader_u8_below(&reader, 1U << request->manifest.second_disk_count);
     struct vm_spec spec = spec_of_request(request);
 
-    if (!reader_done(&reader) ||
+    if (labels_read(&reader, &spec.labels) != STATUS_OK || !reader_done(&reader) ||
         (request->guest &&
          firewall_parse(request->guest->allow, &spec.firewall, NULL) != STATUS_OK)) {
         return STATUS_MALFORMED;
@@ -148,6 +182,7 @@ enum status vm_spec_of_status(const struct launch_request *request,
                               struct vm_spec *ret_spec, struct refusal *ret_refusal)
 {
     struct vm_spec spec = spec_of_request(request);
+    struct signed_labels document;
 
     if (status->n_second_disks > SECOND_DISK_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM has too many data disks");
@@ -161,6 +196,10 @@ enum status vm_spec_of_status(const struct launch_request *request,
     spec.machine.vcpu_count = status->vcpu_count;
     spec.machine.memory_size = status->memory_size;
     spec.disk_size = status->disk_size;
+    /* These are not verified, and only tell the user what a backup leaves behind. */
+    if (signed_labels_parse(protobuf_view(status->signed_labels), &document, NULL) == STATUS_OK) {
+        spec.labels = document.labels;
+    }
     for (size_t i = 0; i < status->n_second_disks; i++) {
         disk_append(&spec, status->second_disks[i]->name, status->second_disks[i]->size);
     }

@@ -276,10 +276,10 @@ records() {
 }
 
 @test "an option of --again replaces an unsigned setting, and the record supplies the others" {
-    records launch site/image mixed --memory 80M --vcpu 2
+    records launch site/image mixed --memory 80M --vcpu 2 --label env=prod
     run -0 tccpctl vm launch site/image --name mixed --again --memory 72M --wait -q
     [[ $output != *ignored* ]]
-    vm_has mixed '.memory_size == 75497472 and .vcpu_count == 2'
+    vm_has mixed '.memory_size == 75497472 and .vcpu_count == 2 and .labels.env == "prod"'
     tccpctl vm stop mixed --force --wait
 }
 
