@@ -238,6 +238,7 @@ static void program_stop(void *argument)
         return;
     }
     notify_stopping();
+    vms_flush(program->vms);
     ceph_pool_stop(program->pool);
     vms_close(TAKE(program->vms));
     if (program->registrant) {

@@ -8,11 +8,14 @@
 #include "lib/transport/timer.h"
 #include "nodeagent/storage/label_file.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     QUEUE_MAX = 4096,
+    FLUSH_POLL_US = 2000,
     /* A directory that does not answer must not keep the node's VMs from being readopted. */
     SEARCH_PATIENCE_MS = 10000,
     LABEL_COUNT_MAX = 2048,
@@ -24,12 +27,15 @@ struct disk_labels {
     struct worker *worker;
     struct timer *patience;
     bool is_searching;
+    atomic_size_t unwritten_count;
 };
 
 /* --- storing --- */
 
 struct label_write {
+    struct disk_labels *labels;
     struct disk_place place;
+    bool is_keys;
     uint64_t generation;
     struct bytes label;
     enum status status;
@@ -38,8 +44,13 @@ struct label_write {
 static void write_work(void *argument)
 {
     struct label_write *job = argument;
+    const struct view content = bytes_view(&job->label);
 
-    job->status = label_file_write(&job->place, job->generation, bytes_view(&job->label));
+    job->status =
+        job->is_keys
+            ? disk_driver(&job->place)->write_record(&job->place, DISK_RECORD_KEYS, content)
+            : label_file_write(&job->place, job->generation, content);
+    job->labels->unwritten_count--;
 }
 
 static void write_done(void *argument)
@@ -55,40 +66,50 @@ static void write_done(void *argument)
     free(job);
 }
 
-void disk_labels_store(struct disk_labels *labels, const struct disk_task *task, struct view label)
+/* Takes over the content. */
+static void write_submit(struct disk_labels *labels, struct label_write write)
 {
-    struct label_write *job;
+    struct label_write *job = malloc(sizeof *job);
 
-    if (!task->place.storage || label.size == 0 || label.size > LABEL_SIZE_MAX) {
-        return;
-    }
-    job = malloc(sizeof *job);
     ASSERT(job);
-    *job = (struct label_write){task->place, task->generation, {0}, STATUS_BUSY};
-    if (bytes_copy(label, &job->label) != STATUS_OK ||
-        worker_submit(labels->worker, write_work, write_done, job) != STATUS_OK) {
-        write_done(job);
+    *job = write;
+    job->labels = labels;
+    if (job->status == STATUS_OK) {
+        job->status = STATUS_BUSY;
+        labels->unwritten_count++;
+        if (worker_submit(labels->worker, write_work, write_done, job) == STATUS_OK) {
+            return;
+        }
+        labels->unwritten_count--;
     }
+    write_done(job);
 }
 
-static void keys_work(void *argument)
+void disk_labels_store(struct disk_labels *labels, const struct disk_task *task, struct view label)
 {
-    struct label_write *job = argument;
+    struct label_write write = {.place = task->place, .generation = task->generation};
 
-    job->status = disk_driver(&job->place)
-                      ->write_record(&job->place, DISK_RECORD_KEYS, bytes_view(&job->label));
+    if (task->place.storage && label.size > 0 && label.size <= LABEL_SIZE_MAX) {
+        write.status = bytes_copy(label, &write.label);
+        write_submit(labels, write);
+    }
 }
 
 void disk_labels_store_keys(struct disk_labels *labels, const struct disk_place *place,
                             const struct disk_keys *keys)
 {
-    struct label_write *job = malloc(sizeof *job);
+    struct label_write write = {.place = *place, .is_keys = true};
 
-    ASSERT(job);
-    *job = (struct label_write){.place = *place, .status = STATUS_BUSY};
-    if (disk_keys_build(keys, &job->label) != STATUS_OK ||
-        worker_submit(labels->worker, keys_work, write_done, job) != STATUS_OK) {
-        write_done(job);
+    write.status = disk_keys_build(keys, &write.label);
+    write_submit(labels, write);
+}
+
+void disk_labels_flush(struct disk_labels *labels, uint64_t patience_ms)
+{
+    const uint64_t deadline_ms = time_boot_ms() + patience_ms;
+
+    while (labels->unwritten_count > 0 && time_boot_ms() < deadline_ms) {
+        (void)usleep(FLUSH_POLL_US);
     }
 }
 

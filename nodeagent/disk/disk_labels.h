@@ -27,7 +27,9 @@ struct disk_labels_config {
 
 WARN_UNUSED enum status disk_labels_open(const struct disk_labels_config *config,
                                          struct disk_labels **ret_labels);
-/* Waits for the thread. NULL is fine. */
+/* Blocks until all that was to be stored is written, or until that time has passed. */
+void disk_labels_flush(struct disk_labels *labels, uint64_t patience_ms);
+/* Waits for the thread, and drops the writes that have not begun. NULL is fine. */
 void disk_labels_close(struct disk_labels *labels);
 
 /* Stores a label beside the files of the task's disk. */

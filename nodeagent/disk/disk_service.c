@@ -313,6 +313,13 @@ enum status disk_service_open(const struct disk_service_config *config,
     return STATUS_OK;
 }
 
+void disk_service_flush(struct disk_service *service)
+{
+    enum { PATIENCE_MS = 5000 }; /* Storage that hangs must not keep the agent from ending. */
+
+    disk_labels_flush(service->labels, PATIENCE_MS);
+}
+
 void disk_service_stop(struct disk_service *service)
 {
     if (service) {

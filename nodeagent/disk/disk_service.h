@@ -34,6 +34,8 @@ struct disk_service_config {
 
 WARN_UNUSED enum status disk_service_open(const struct disk_service_config *config,
                                           struct disk_service **ret_service);
+/* Blocks for a few seconds at most, until the queued keys and recovery records are written. */
+void disk_service_flush(struct disk_service *service);
 /* The service ends in two steps, once the uplink is closing. The first cancels its jobs. The caller
  * then closes the worker and frees all disk sets before the second. Both accept NULL. */
 void disk_service_stop(struct disk_service *service);

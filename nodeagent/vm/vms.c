@@ -739,6 +739,13 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     return STATUS_OK;
 }
 
+void vms_flush(struct vms *vms)
+{
+    if (vms) {
+        disk_service_flush(vms->disks);
+    }
+}
+
 void vms_close(struct vms *vms)
 {
     struct vm_entry *entry;

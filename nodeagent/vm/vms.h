@@ -76,6 +76,8 @@ bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payloa
 void vms_shut_down(struct vms *vms);
 /* Whether one of those suspensions is still under way. */
 bool vms_delay_shutdown(const struct vms *vms);
+/* Writes the records that belong beside the disks. Call it before the pool stops. NULL is fine. */
+void vms_flush(struct vms *vms);
 /* The VMs go on without this agent. No callback runs afterwards; NULL is fine. */
 void vms_close(struct vms *vms);
 

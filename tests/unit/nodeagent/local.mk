@@ -55,6 +55,7 @@ UNIT_VMS = \
 	tests/unit/nodeagent/storage/test_disk_disposal \
 	tests/unit/nodeagent/vm/test_disk_stream \
 	tests/unit/nodeagent/disk/test_disk_jobs \
+	tests/unit/nodeagent/disk/test_disk_labels \
 	tests/unit/nodeagent/storage/test_contract \
 	tests/unit/nodeagent/storage/test_directory_driver \
 	tests/unit/nodeagent/storage/test_label_file \
@@ -72,6 +73,7 @@ tests_unit_nodeagent_storage_test_disk_disposal_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_disk_stream_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_disk_test_disk_jobs_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=time_boot_ms
 tests_unit_nodeagent_disk_test_disk_jobs_LDADD = tests/support/libnettest.a $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_disk_test_disk_labels_LDADD = tests/support/libnettest.a $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_contract_LDADD = tests/support/libmemorystorage.a $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_directory_driver_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)
