@@ -165,6 +165,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/inventory/copy_requests.c %D%/reconcile/inventory/copy_requests.h \
 	%D%/reconcile/inventory/disk_listings.c %D%/reconcile/inventory/disk_listings.h \
 	%D%/reconcile/inventory/listed_copies.c %D%/reconcile/inventory/listed_copies.h \
+	%D%/reconcile/inventory/rollback_claims.c %D%/reconcile/inventory/rollback_claims.h \
 	%D%/reconcile/inventory/unknown_vms.c %D%/reconcile/inventory/unknown_vms.h \
 	%D%/reconcile/inventory/vm_search.c %D%/reconcile/inventory/vm_search.h \
 	%D%/reconcile/key/key_release.c %D%/reconcile/key/key_release.h \

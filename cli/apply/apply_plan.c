@@ -107,6 +107,12 @@ static enum apply_obstacle obstacle_find(const struct apply_difference *differen
         if (disk->place == APPLY_DISK_AMBIGUOUS) {
             return APPLY_DISK_IS_AMBIGUOUS;
         }
+        if (disk->place == APPLY_DISK_OF_COPY) {
+            return APPLY_DISK_IS_OF_COPY;
+        }
+        if (disk->place == APPLY_DISK_FREE && disk->is_shared != difference->is_shared) {
+            return APPLY_DISK_IS_ELSEWHERE;
+        }
         if (disk->wanted_size < disk->size) {
             return APPLY_DISK_WOULD_SHRINK;
         }

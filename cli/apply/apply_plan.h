@@ -28,12 +28,15 @@ enum apply_disk_place {
     APPLY_DISK_FREE,
     APPLY_DISK_IN_USE,
     APPLY_DISK_AMBIGUOUS,
+    APPLY_DISK_OF_COPY, /* It is free, but was copied for another VM. */
 };
 
 struct apply_disk {
     const char *name; /* NULL for the boot disk */
     enum apply_disk_place place;
     uint64_t size, wanted_size; /* bytes */
+    struct digest id;           /* of a free one */
+    bool is_shared;             /* likewise */
 };
 enum { APPLY_DISK_COUNT_MAX = 1 + SECOND_DISK_COUNT_MAX };
 
@@ -41,6 +44,7 @@ enum { APPLY_DISK_COUNT_MAX = 1 + SECOND_DISK_COUNT_MAX };
 struct apply_difference {
     enum apply_power power;
     bool wants_stopped, is_ephemeral, plugs_disks;
+    bool is_shared; /* Its boot disk is on shared storage, or will be so that its data disks fit. */
     bool awaits_first_boot; /* It is, or will be, launched without a start to get its disks. */
     const char *fixed_key;  /* a key that differs and cannot change, or NULL */
     bool name, networks, policy, boot_data, size, allow, owners, labels;
@@ -77,6 +81,8 @@ enum apply_obstacle {
     APPLY_DISK_WOULD_SHRINK,
     APPLY_DISK_IS_IN_USE,
     APPLY_DISK_IS_AMBIGUOUS,
+    APPLY_DISK_IS_OF_COPY,
+    APPLY_DISK_IS_ELSEWHERE,
 };
 
 enum { APPLY_ACTION_COUNT_MAX = 8 + 2 * APPLY_DISK_COUNT_MAX };

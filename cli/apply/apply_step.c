@@ -50,10 +50,12 @@ static enum exit_code launch_step(const struct cli *cli, struct client_session *
     struct verified_proof proof;
 
     request.stays_stopped = survey->difference.awaits_first_boot;
+    request.spec.labels = file->labels;
     for (unsigned i = 0; i < survey->difference.disk_count; i++) {
         const struct apply_disk *disk = &survey->difference.disks[i];
 
         request.later_disk_size += disk->wanted_size - disk->size;
+        request.needs_local_disk |= disk->place == APPLY_DISK_FREE && !disk->is_shared;
     }
     CLI_TRY(launch_source_open(&cli->client, file->image, &source));
     CLI_TRY(launch_job_prepare(&launch));
@@ -89,17 +91,23 @@ static enum exit_code policy_step(const struct cli *cli, struct client_session *
                     : policy_update_send(session, &survey->vm, &update, &change);
 }
 
-/* A copy of a VM has disks of the same names, so this one may not be the disk that the user means.
- */
+/* The user may not know that the name belongs to an earlier disk. */
 static enum exit_code disk_origin_note(const struct cli *cli, struct client_session *session,
-                                       const struct apply_survey *survey, const char *name)
+                                       const struct apply_survey *survey,
+                                       const struct apply_disk *wanted)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__LastingDisk *disk;
 
-    CLI_TRY(disk_look_up(session, name, survey->vm.status, &response, &disk));
-    note(cli, "%s gets the existing disk %s%s%s", survey->file->name, name,
-         *disk->detail ? ": " : "", disk->detail);
+    CLI_TRY(
+        disk_look_up(session, hex_digest(&wanted->id).text, survey->vm.status, &response, &disk));
+    if (*disk->last_vm_name) {
+        note(cli, "%s gets the existing disk %s: its last VM was %s", survey->file->name,
+             wanted->name, disk->last_vm_name);
+    } else {
+        note(cli, "%s gets the existing disk %s%s%s", survey->file->name, wanted->name,
+             *disk->detail ? ": " : "", disk->detail);
+    }
     return EXIT_DONE;
 }
 
@@ -115,7 +123,7 @@ enum exit_code apply_step_check(const struct cli *cli, struct client_session *se
                                      "ask the operator to upgrade the coordinator");
     }
     if (action.verb == APPLY_ATTACH_DISK) {
-        return disk_origin_note(cli, session, survey, survey->difference.disks[action.disk].name);
+        return disk_origin_note(cli, session, survey, &survey->difference.disks[action.disk]);
     }
     if (action.verb == APPLY_LABEL) {
         return owned_labels_require_level(session);
@@ -155,7 +163,7 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     case APPLY_ADD_DISK:
         return client_disk_add(session, &target, disk->name, disk->wanted_size, &attachment);
     case APPLY_ATTACH_DISK:
-        return client_disk_attach(session, &target, disk->name, false, &attachment);
+        return client_disk_attach(session, &target, hex_digest(&disk->id).text, false, &attachment);
     case APPLY_GROW_DISK:
         return client_disk_resize(session, &target, disk->name, disk->wanted_size, &result);
     case APPLY_FIRST_BOOT:

@@ -180,6 +180,24 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
     return STATUS_OK;
 }
 
+static bool was_last_used_here(const struct apply_survey *survey, const Tccp__LastingDisk *listed)
+{
+    return *listed->last_vm_name && (strcmp(listed->last_vm_name, survey->file->name) == 0 ||
+                                     strcmp(listed->last_vm_name, survey->file->former_name) == 0);
+}
+
+/* A name identifies a disk only until a copy of its VM gets a disk of the same name. */
+static enum apply_disk_place place_of(const struct apply_survey *survey,
+                                      const Tccp__LastingDisk *listed)
+{
+    if (listed->vm.len > 0) {
+        return APPLY_DISK_IN_USE;
+    }
+    return listed->has_origin && *listed->last_vm_name && !was_last_used_here(survey, listed)
+               ? APPLY_DISK_OF_COPY
+               : APPLY_DISK_FREE;
+}
+
 static enum exit_code data_disk_find(struct client_session *session,
                                      const struct apply_survey *survey, struct apply_disk *disk)
 {
@@ -188,6 +206,7 @@ static enum exit_code data_disk_find(struct client_session *session,
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     struct listed_disk attached;
     struct name_scope scope;
+    bool has_own = false;
 
     if (vm && listed_disk_named(vm, disk->name, &attached)) {
         disk->size = attached.size;
@@ -202,16 +221,38 @@ static enum exit_code data_disk_find(struct client_session *session,
     CLI_TRY(name_scope_read(session, &scope));
     for (size_t i = 0; i < response->disks->n_disks; i++) {
         const Tccp__LastingDisk *listed = response->disks->disks[i];
+        const bool is_own = was_last_used_here(survey, listed);
 
-        if (strcmp(listed->name, disk->name) == 0 && !listed->removed &&
-            name_scope_prefers(&scope, disk_listed_owner(listed))) {
-            disk->place = disk->place != APPLY_DISK_ABSENT ? APPLY_DISK_AMBIGUOUS
-                          : listed->vm.len > 0             ? APPLY_DISK_IN_USE
-                                                           : APPLY_DISK_FREE;
-            disk->size = listed->size;
+        if (strcmp(listed->name, disk->name) != 0 || listed->removed ||
+            !name_scope_prefers(&scope, disk_listed_owner(listed)) || (has_own && !is_own)) {
+            continue;
         }
+        /* The disk that this VM has had last takes precedence over the others of its name. */
+        disk->place = disk->place == APPLY_DISK_ABSENT || is_own != has_own
+                          ? place_of(survey, listed)
+                          : APPLY_DISK_AMBIGUOUS;
+        has_own = is_own;
+        disk->size = listed->size;
+        disk->is_shared = listed->shared;
+        CLI_TRY(client_check(session_context(session), "read the disk's id",
+                             digest_of_view(protobuf_view(listed->id), &disk->id)));
     }
     return EXIT_DONE;
+}
+
+/* The boot disk of a new VM goes where its existing data disks are, if its policy allows that. */
+static bool is_shared(const struct apply_survey *survey)
+{
+    const Tccp__VmStatus *vm = survey->vm.status;
+    bool has_shared_disk = false;
+
+    if (vm) {
+        return vm->disk && vm->disk->shared;
+    }
+    for (unsigned i = 0; i < survey->difference.disk_count; i++) {
+        has_shared_disk |= survey->difference.disks[i].is_shared;
+    }
+    return has_shared_disk && survey->wanted.settings.policy.may_migrate;
 }
 
 /* Labels that fail their verification are replaced. */
@@ -259,6 +300,7 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
             (struct apply_disk){.name = file->disks[i].name, .wanted_size = file->disks[i].size};
         CLI_TRY(data_disk_find(session, survey, disk));
     }
+    difference->is_shared = is_shared(survey);
     return EXIT_DONE;
 }
 

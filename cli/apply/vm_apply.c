@@ -122,6 +122,11 @@ static enum exit_code plan_make(const struct cli *cli, const struct apply_survey
                                 struct apply_plan *ret_plan)
 {
     const char *name = survey->file->name;
+    const char *choice =
+        survey->vm.status ? "attach the right one with `tccpctl vm disk attach` and its id, which "
+                            "`tccpctl vm disk list -o wide` shows"
+                          : "apply the file without that disk, and attach the right one by its id, "
+                            "which `tccpctl vm disk list -o wide` shows";
 
     *ret_plan = apply_plan_make(&survey->difference, option_is_set(cli, "restart"));
     switch (ret_plan->obstacle) {
@@ -147,13 +152,17 @@ static enum exit_code plan_make(const struct cli *cli, const struct apply_survey
         return report(cli, EXIT_FAILED, "use another name; `tccpctl vm disk list` lists your disks",
                       "the disk %s is attached to another VM", ret_plan->subject);
     case APPLY_DISK_IS_AMBIGUOUS:
+        return report(cli, EXIT_FAILED, choice, "several disks are named %s", ret_plan->subject);
+    case APPLY_DISK_IS_OF_COPY:
+        return report(cli, EXIT_FAILED, choice,
+                      "the only disk named %s is a copy, whose last VM was not %s",
+                      ret_plan->subject, name);
+    case APPLY_DISK_IS_ELSEWHERE:
         return report(cli, EXIT_FAILED,
-                      survey->vm.status
-                          ? "attach the right one with `tccpctl vm disk attach` and its id, which "
-                            "`tccpctl vm disk list -o wide` shows"
-                          : "apply the file without that disk, and attach the right one by its id, "
-                            "which `tccpctl vm disk list -o wide` shows",
-                      "several disks are named %s", ret_plan->subject);
+                      "all disks of a VM lie in one place: a new VM gets local disks, or shared "
+                      "ones if its file has may-migrate",
+                      "the disk %s is %s, and the boot disk of %s is not", ret_plan->subject,
+                      survey->difference.is_shared ? "local" : "on shared storage", name);
     case APPLY_POSSIBLE:
         break;
     }

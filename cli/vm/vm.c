@@ -111,6 +111,7 @@ static const struct answer_rule vm_rules[] = {
     {"owner_table", .show = SHOW_NEVER},
     {"owner_list", .show = SHOW_NEVER},
     {"owner_number_floor", .show = SHOW_NEVER},
+    {"owners_conflict", .show = SHOW_NEVER},
     {"owner_names", .show = SHOW_NEVER},
     {"owners_condition", .show = SHOW_IF_SET},
     {"launch_key", .show = SHOW_IF_SET},
@@ -206,8 +207,8 @@ static const char *loss_of(const Tccp__VmStatus *vm)
         return "the recovery has undone its deletion: an owner runs `tccpctl vm delete` again";
     }
     return vm->firewall_partial
-               ? "the recovery has lost its latest firewall rules, which last only until it stops "
-                 "or moves: an owner runs `tccpctl vm allow` again"
+               ? "the coordinator has lost its latest firewall rules, which last only until it "
+                 "stops or moves: an owner runs `tccpctl vm allow` again"
                : NULL;
 }
 

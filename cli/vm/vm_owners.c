@@ -85,6 +85,11 @@ static void conditions_warn(const struct cli *cli, const Tccp__VmStatus *vm,
                     "the node of %s runs an earlier release, so only the coordinator enforces this "
                     "list, and new administrators get no console until the VM runs on a newer node",
                     vm->name);
+    } else if (vm->owners_conflict) {
+        client_warn(&cli->client, "owners-pending",
+                    "the node of %s keeps a list that the coordinator has lost: repeat the last "
+                    "change, and any earlier removal that is missing here",
+                    vm->name);
     } else if (*vm->owners_condition) {
         client_warn(&cli->client, "owners-pending", "the node of %s has not confirmed this list",
                     vm->name);

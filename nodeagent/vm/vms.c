@@ -102,6 +102,7 @@ static void take_grant(struct vms *vms, struct view payload,
     if (bytes_copy(payload, &entry->grant) != STATUS_OK) {
         return; /* It comes again. */
     }
+    vms->owes_checkpoints |= entry->record.is_whole && grant.generation > entry->grant_generation;
     entry->grant_generation = grant.generation;
     if (answer == GRANT_APPLY) {
         entry_apply_grant(entry);
@@ -484,7 +485,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
         entry_suspend_report_failure(entry);
     }
     vms_cpu_poll(vms);
-    disk_service_checkpoint(vms->disks, is_new_connection);
+    disk_service_checkpoint(vms->disks, TAKE(vms->owes_checkpoints) || is_new_connection);
     if (is_new_connection) {
         consoles_reset(vms->consoles);
         tell_all(vms);

@@ -70,6 +70,7 @@ void vms_tell_guest(struct vm_entry *entry)
     const struct guest_notes *notes = guest ? guest->notes : NULL;
     Tccp__GuestStatus message = TCCP__GUEST_STATUS__INIT;
     struct disk_status_room statuses;
+    struct digest owner_digest;
     OWN(bytes) struct bytes last_words = {0};
 
     if (!notes || !guest->is_ordered || !record_survives(&entry->record)) {
@@ -83,6 +84,8 @@ void vms_tell_guest(struct vm_entry *entry)
     message.generation = entry->record.generation;
     message.allow_number = guest->allow_number;
     message.owner_number = guest->owners.table.number;
+    owner_digest = sha256(guest->owners.table.document);
+    message.owner_digest = protobuf_data(digest_view(&owner_digest));
     if (guest->owners.is_ahead) {
         message.owner_list = protobuf_data(bytes_view(&guest->owners.list));
     }
@@ -147,6 +150,9 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
 
     history.grant_generation = entry->grant_generation;
     history.start_generation = entry->start_generation;
+    history.grant = protobuf_data(bytes_view(&entry->grant));
+    history.vcpu_count = entry->manifest.vcpu_count;
+    history.memory_size = entry->manifest.memory_size;
     /* QEMU wants the keys again when it has given its disk up; a grant that waits is a later one.
      */
     history.handed_on =

@@ -351,6 +351,7 @@ static void data_disk_describe(const struct registry *registry, const struct dis
     item->owner_table = protobuf_data(bytes_view(&disk->owners.table));
     item->detail = protobuf_string(disk->detail);
     item->has_origin = disk->origin.size > 0;
+    item->last_vm_name = protobuf_string(disk->last_vm_name);
     item->removed = disk_is_deleted(disk);
     item->detaching = disk_is_being_detached(disk);
     item->can_move = !vm && disk_is_local(disk) && registry_level(registry) >= LEVEL_DISK_MOVES;

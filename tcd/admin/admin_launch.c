@@ -429,6 +429,9 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
                         "a launch without a start needs", ret_refusal));
         command->launch_authorized.stays_stopped = true;
     }
+    command->launch_authorized.has_local_disk =
+        call->request->vm_launch->local_disk &&
+        registry_level(admin_registry(admin)) >= LEVEL_DISK_REUSE;
     TRY(size_choose(launch, &machine, command, ret_refusal));
     TRY(options_choose(call, machine.options, &command->launch_authorized.guest.traits,
                        ret_refusal));

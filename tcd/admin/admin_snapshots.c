@@ -37,6 +37,38 @@ static enum status name_check(const struct disk *disk, const char *name, uint64_
     return STATUS_OK;
 }
 
+/* Puts the further disks of a request into its command. Returns false if the call was answered. */
+static bool more_disks_read(struct admin_call *call, ProtobufCBinaryData vm_id, const char *name,
+                            Tccp__JointDisk *const *disks, size_t count, struct command *command)
+{
+    const struct vm *vm;
+    struct refusal refusal;
+
+    if (count == 0) {
+        return true;
+    }
+    if (!admin_has_level(call, LEVEL_JOINT_CHANGES, "changes of several disks at once") ||
+        !(vm = admin_find_vm(call, vm_id))) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (i == SECOND_DISK_COUNT_MAX ||
+            digest_of_view(protobuf_view(disks[i]->disk), &command->vm.more_disk_ids[i]) !=
+                STATUS_OK ||
+            digest_is_zero(&command->vm.more_disk_ids[i])) {
+            admin_refuse_with(call, REFUSAL_MALFORMED, "the ids of the data disks");
+            return false;
+        }
+        if (name && name_check(vm_disk_by_id(vm, &command->vm.more_disk_ids[i]), name,
+                               disks[i]->number, &refusal) != STATUS_OK) {
+            admin_refuse(call, &refusal);
+            return false;
+        }
+        command->vm.more_count++;
+    }
+    return true;
+}
+
 static const char *node_trouble(const struct node *node)
 {
     if (!node || node->standing == NODE_REVOKED) {
@@ -133,9 +165,12 @@ void admin_vm_snapshots_create(struct admin_call *call)
 void admin_vm_snapshot_delete(struct admin_call *call)
 {
     const Tccp__VmSnapshotDelete *request = call->request->vm_snapshot_delete;
+    struct command command = {.kind = COMMAND_SNAPSHOT_DELETED};
 
-    change(call, &(struct command){.kind = COMMAND_SNAPSHOT_DELETED}, request->vm, request->disk,
-           request->name, request->number);
+    if (more_disks_read(call, request->vm, request->name, request->more_disks,
+                        request->n_more_disks, &command)) {
+        change(call, &command, request->vm, request->disk, request->name, request->number);
+    }
 }
 
 void admin_vm_restore_cancel(struct admin_call *call)
@@ -144,7 +179,8 @@ void admin_vm_restore_cancel(struct admin_call *call)
     struct command command = {.kind = COMMAND_RESTORE_CANCELLED};
     const struct vm *vm = find_vm(call, request->vm, request->disk, &command.vm.disk_id);
 
-    if (vm) {
+    if (vm && more_disks_read(call, request->vm, NULL, request->more_disks, request->n_more_disks,
+                              &command)) {
         admin_change_vm(call, vm, &command);
     }
 }
@@ -241,11 +277,12 @@ static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *requ
 void admin_vm_snapshot_restore(struct admin_call *call)
 {
     const Tccp__VmSnapshotRestore *request = call->request->vm_snapshot_restore;
+    struct command command = {.kind = COMMAND_SNAPSHOT_RESTORED};
 
     if (request->only_check) {
         foresee(call, request);
-    } else {
-        change(call, &(struct command){.kind = COMMAND_SNAPSHOT_RESTORED}, request->vm,
-               request->disk, request->name, request->number);
+    } else if (more_disks_read(call, request->vm, request->name, request->more_disks,
+                               request->n_more_disks, &command)) {
+        change(call, &command, request->vm, request->disk, request->name, request->number);
     }
 }

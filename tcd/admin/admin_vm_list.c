@@ -1,4 +1,5 @@
 /* The list of VMs, as each caller may see it. */
+#include "lib/base/arithmetic.h"
 #include "lib/base/message.h"
 #include "lib/base/text.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
@@ -100,7 +101,10 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     if (call->request->vms_list->whole && session->caller == CALLER_CUSTOMER &&
         vm_is_owned_by(vm, &session->key_id)) {
         item->owner_list = protobuf_data(bytes_view(&vm->disk.owners.list));
-        item->owner_number_floor = owner_number_floor(admin_registry(session->admin), &vm->disk);
+        item->owner_number_floor =
+            max_u64(owner_number_floor(admin_registry(session->admin), &vm->disk),
+                    condition.rival_owner_number);
+        item->owners_conflict = condition.rival_owner_number != 0;
         item->request = protobuf_data(bytes_view(&vm->request));
         item->policy_change = protobuf_data(bytes_view(&vm->policy_change));
         item->last_words = protobuf_data(condition.last_words);

@@ -24,6 +24,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/cluster/documents.c %D%/cluster/documents.h \
 	%D%/codec/fields.c %D%/codec/fields.h \
 	%D%/vm/cpus.c %D%/vm/cpus.h \
+	%D%/vm/forgotten_runs.c %D%/vm/forgotten_runs.h \
 	%D%/vm/guests.c %D%/vm/guests.h \
 	%D%/vm/plan_check.c %D%/vm/plan_check.h \
 	%D%/vm/labels.c %D%/vm/labels.h \

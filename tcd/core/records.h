@@ -313,6 +313,7 @@ struct disk {
     enum disk_hosts hosts;
     uint64_t destination;     /* the node to which it is moving while it is detached; 0: none */
     uint64_t detach_grace_ms; /* not 0 while it is being detached; see live_detach.h */
+    char last_vm_name[CORE_NAME_LENGTH_MAX + 1]; /* while it is detached; "": not known */
 };
 /* Is this key one of its administrators? */
 bool disk_is_owned_by(const struct disk *disk, const struct digest *key_id);

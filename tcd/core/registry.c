@@ -36,6 +36,7 @@
 #include "tcd/core/tenant/sessions.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/cpus.h"
+#include "tcd/core/vm/forgotten_runs.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/policy_changes.h"
@@ -321,6 +322,8 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_GRANT_ISSUED] = vm_grant,
     [COMMAND_GRANT_WITHDRAWN] = vm_withdraw,
     [COMMAND_VM_LOCATED] = recovery_locate,
+    [COMMAND_VM_RUN_RECALLED] = forgotten_run_recall,
+    [COMMAND_VM_NUMBERS_RECALLED] = forgotten_numbers_recall,
     [COMMAND_VM_REBOOT_REQUESTED] = guest_request_reboot,
     [COMMAND_VM_REBOOTED] = guest_rebooted,
     [COMMAND_VM_SUSPEND_REQUESTED] = suspension_request,

@@ -21,6 +21,7 @@
 #include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/inventory/listed_copies.h"
+#include "tcd/reconcile/inventory/rollback_claims.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/inventory/vm_search.h"
 #include "tcd/reconcile/key/launch_proofs.h"
@@ -251,11 +252,14 @@ static void handle_vm_report(struct reconciler *reconciler, const struct node *n
         vm = registry_vm(context_registry(reconciler->context), &id);
         disk = registry_disk(context_registry(reconciler->context), &id);
     }
-    if (report && !vm &&
-        (report->event == TCCP__VM_EVENT__VM_EVENT_DESTROYED ||
-         report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ||
-         report->event == TCCP__VM_EVENT__VM_EVENT_FAILED)) {
-        unknown_vms_remove(reconciler->unknown, &id, node);
+    if (report && (report->event == TCCP__VM_EVENT__VM_EVENT_DESTROYED ||
+                   report->event == TCCP__VM_EVENT__VM_EVENT_ENDED ||
+                   report->event == TCCP__VM_EVENT__VM_EVENT_FAILED)) {
+        if (!vm) {
+            unknown_vms_remove(reconciler->unknown, &id, node);
+        } else if (is_credible(vm, node)) {
+            rollback_claims_add_end(reconciler->claims, vm, node, report->generation);
+        }
     }
     if (report && report->event == TCCP__VM_EVENT__VM_EVENT_DOWNLOAD_WAITS) {
         download_waits_receive(reconciler->downloads, vm, node, report);
@@ -285,6 +289,9 @@ static void handle_copy(struct reconciler *reconciler, const struct digest *id,
 {
     const struct vm *vm = registry_vm(context_registry(reconciler->context), id);
 
+    if (vm && rollback_claims_add_instance(reconciler->claims, vm, node, copy)) {
+        return;
+    }
     if (!listed_copies_handle(reconciler->copies, id, node, copy->generation) &&
         is_credible(vm, node)) {
         vm_search_add_copy(reconciler->search, vm, node, copy);

@@ -1,7 +1,8 @@
 /*
  * Passes each message of a node about its VMs to the part that it concerns. It keeps no state.
  *
- * Invariant: an event of a known VM or disk counts only for its current generation.
+ * Invariant: an event of a known VM or disk counts only for its current generation. The exception
+ * is an end at a later one, which only a rollback explains.
  */
 #ifndef TCCP_TCD_NODE_MESSAGES_H
 #define TCCP_TCD_NODE_MESSAGES_H

@@ -25,6 +25,7 @@
 #include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/inventory/listed_copies.h"
+#include "tcd/reconcile/inventory/rollback_claims.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/inventory/vm_search.h"
 #include "tcd/reconcile/key/key_release.h"
@@ -179,10 +180,12 @@ static void carry_out(struct reconciler *reconciler, const struct pending *pendi
 static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
 {
     struct pending pending[PENDING_COUNT_MAX];
+    /* This comes first, so that a VM that runs unknown to the state is not started again. */
+    bool is_busy = rollback_claims_reconcile(reconciler->claims, vm);
     size_t count = pending_of_vm(context_registry(reconciler->context), vm, pending);
-    bool is_busy = count > 0;
     uint64_t due_ms;
 
+    is_busy |= count > 0;
     for (size_t i = 0; i < count; i++) {
         carry_out(reconciler, &pending[i]);
     }
@@ -350,6 +353,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->fencing = fencing_new(context, self->keys);
     self->unknown = unknown_vms_new(context);
     self->copies = listed_copies_new(context, self->unknown);
+    self->claims = rollback_claims_new(context, self->copies);
     self->search = vm_search_new(context, self->copies);
     self->copy_requests = copy_requests_new(context);
     self->listings = disk_listings_new(context, self->copy_requests);

@@ -36,6 +36,7 @@ struct reconciler {
     struct fencing *fencing;
     struct unknown_vms *unknown;
     struct listed_copies *copies;
+    struct rollback_claims *claims;
     struct vm_search *search;
     struct copy_requests *copy_requests;
     struct disk_listings *listings;

@@ -336,6 +336,8 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_LEVEL_RAISED:
     case COMMAND_BACKUP_FETCHED:
     case COMMAND_ROLLBACK_SUSPECTED:
+    case COMMAND_VM_RUN_RECALLED:
+    case COMMAND_VM_NUMBERS_RECALLED:
     case COMMAND_FACTS_RECALLED:
     case COMMAND_RECOVERY_ACKNOWLEDGED:
     case COMMAND_HANDED_OVER:

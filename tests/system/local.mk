@@ -10,7 +10,7 @@ TESTS += %D%/attestation/nodeagent.bats %D%/cluster/resilience.bats %D%/attestat
 TESTS += %D%/cluster/members.bats %D%/cluster/change_effect.bats
 TESTS += %D%/cluster/rollback_counter.bats
 # VMs that are described in files.
-TESTS += %D%/apply/apply.bats
+TESTS += %D%/apply/apply.bats %D%/apply/apply_disks.bats
 LONG_TESTS += %D%/apply/apply_faults.bats %D%/apply/apply_playbook.bats
 # The EC2 endpoint, with real clients.
 TESTS += %D%/ec2/ec2.bats
@@ -224,6 +224,7 @@ LONG_TESTS += %D%/sequences/random_sequences.bats
 tests/system/sequences/random_sequences.log: TEST_LIMIT_S = 5400
 TESTS += %D%/recovery/recovery.bats
 TESTS += %D%/recovery/lost_decisions.bats
+TESTS += %D%/recovery/rolled_back.bats
 # All members are lost, and the key holders recover from a backup.
 TESTS += %D%/recovery/cluster_backup.bats
 LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats

@@ -119,7 +119,7 @@ static enum exit_code node_await(struct client_session *session, const struct ow
                                 .subject = &subject,
                                 .until = "has the new owners on its node",
                                 .hint = "the coordinator enforces the new list already; `tccpctl "
-                                        "vm owner list` says if the node still lacks it",
+                                        "vm owner list` says if and why the node still lacks it",
                                 .is_over = is_confirmed,
                                 .takes_end = true,
                                 .takes_suspension = true,

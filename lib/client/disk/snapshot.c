@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+enum { JOINT_CHANGES_LEVEL = 9 };
+
 const Tccp__SnapshotStatus *snapshot_find(const Tccp__LastingDisk *disk, const char *name)
 {
     for (size_t i = 0; i < disk->n_snapshots; i++) {
@@ -67,7 +69,7 @@ enum exit_code snapshot_disks_choose(struct client_session *session, const char 
     const struct client_context *client = session_context(session);
     const Tccp__VmStatus *vm;
 
-    ret_set->count = 0;
+    *ret_set = (struct snapshot_set){0};
     if (request->name) {
         CLIENT_TRY(client_check_typed(client, "SNAPSHOT", TYPED_NAME, request->name));
     }
@@ -215,7 +217,34 @@ enum exit_code client_snapshot_create(struct client_session *session,
     return EXIT_DONE;
 }
 
-/* The coordinator would refuse this disk only after the others had lost their snapshots. */
+/* A snapshot that is being taken gets a new number with each attempt. */
+static uint64_t expected_number(const Tccp__SnapshotStatus *snapshot)
+{
+    return !snapshot || snapshot_is_in(snapshot, WIRE_SNAPSHOT_TAKING) ? 0 : snapshot->number;
+}
+
+enum exit_code joint_disks_fill(struct client_session *session, const struct snapshot_set *set,
+                                struct joint_disks *ret_joint)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    ret_joint->count = 0;
+    if (set->count < 2) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(session_ask_status(session, &response));
+    for (size_t i = 1; response->status->level >= JOINT_CHANGES_LEVEL && i < set->count; i++) {
+        Tccp__JointDisk *item = &ret_joint->items[ret_joint->count];
+
+        tccp__joint_disk__init(item);
+        item->disk = set->disks[i].status->id;
+        item->number = expected_number(set->snapshots[i]);
+        ret_joint->pointers[ret_joint->count++] = item;
+    }
+    return EXIT_DONE;
+}
+
+/* An older coordinator would refuse this disk only after the others had lost their snapshots. */
 static enum exit_code check_no_restore(const struct client_context *client, const char *what,
                                        const struct listed_disk *disk, const char *name)
 {
@@ -237,20 +266,23 @@ enum exit_code client_snapshot_delete(struct client_session *session,
 {
     static const char what[] = "delete the snapshot";
     const struct client_context *client = session_context(session);
+    struct joint_disks joint;
 
     *ret_response = NULL;
     for (size_t i = 0; set->count > 1 && i < set->count; i++) {
         CLIENT_TRY(check_no_restore(client, what, &set->disks[i], set->snapshots[i]->name));
     }
-    for (size_t i = 0; i < set->count; i++) {
+    CLIENT_TRY(joint_disks_fill(session, set, &joint));
+    for (size_t i = 0; i < set->count - joint.count; i++) {
         Tccp__VmSnapshotDelete message = TCCP__VM_SNAPSHOT_DELETE__INIT;
         enum exit_code exit_code;
 
         message.vm = set->disks[i].vm->vm;
         message.disk = set->disks[i].status->id;
         message.name = set->snapshots[i]->name;
-        message.number =
-            snapshot_is_in(set->snapshots[i], WIRE_SNAPSHOT_TAKING) ? 0 : set->snapshots[i]->number;
+        message.number = expected_number(set->snapshots[i]);
+        message.more_disks = joint.pointers;
+        message.n_more_disks = joint.count;
         tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
         exit_code = session_ask(session, SESSION_CHANGE, what,
                                 ADMIN_REQUEST(vm_snapshot_delete, &message), ret_response);

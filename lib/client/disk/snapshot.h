@@ -62,6 +62,17 @@ enum exit_code client_snapshot_create(struct client_session *session,
 enum exit_code snapshot_look_up(struct client_session *session, const char *what,
                                 const struct snapshot_request *request, bool needs_all,
                                 Tccp__AdminResponse **ret_listing, struct snapshot_set *ret_set);
+
+/* The further disks of a request about a set. */
+struct joint_disks {
+    size_t count;
+    Tccp__JointDisk items[SECOND_DISK_COUNT_MAX], *pointers[SECOND_DISK_COUNT_MAX];
+};
+/* Lists all disks of the set but the first, so that one request changes all of them or none. Below
+ * command level 9 it lists none, and each disk needs a request of its own. */
+enum exit_code joint_disks_fill(struct client_session *session, const struct snapshot_set *set,
+                                struct joint_disks *ret_joint);
+
 /* Deletes what was looked up. The response holds the Done of the last disk. */
 enum exit_code client_snapshot_delete(struct client_session *session,
                                       const struct snapshot_set *set,

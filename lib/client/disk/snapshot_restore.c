@@ -31,12 +31,15 @@ static Tccp__VmSnapshotRestore message_of(const struct snapshot_restore *restore
 
 static enum exit_code restore_ask(struct snapshot_restore *restore, struct client_session *session)
 {
-    enum exit_code exit_code = EXIT_DONE;
+    struct joint_disks joint;
+    enum exit_code exit_code = joint_disks_fill(session, &restore->set, &joint);
 
     ASSERT(restore->set.count > 0);
-    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count; i++) {
+    for (size_t i = 0; exit_code == EXIT_DONE && i < restore->set.count - joint.count; i++) {
         Tccp__VmSnapshotRestore message = message_of(restore, i);
 
+        message.more_disks = joint.pointers;
+        message.n_more_disks = joint.count;
         tccp__admin_response__free_unpacked(TAKE(restore->response), NULL);
         exit_code = vm_ask(session, SESSION_CHANGE, what, restore->word, restore->disk.vm,
                            ADMIN_REQUEST(vm_snapshot_restore, &message), &restore->response);
@@ -175,7 +178,8 @@ enum exit_code client_restore_cancel(struct client_session *session,
     static const char action[] = "cancel the restore";
     const struct client_context *client = session_context(session);
     OWN(admin_response) Tccp__AdminResponse *vms = NULL;
-    struct snapshot_set set;
+    struct snapshot_set set, pending = {0};
+    struct joint_disks joint;
     const Tccp__VmStatus *vm;
 
     *ret_response = NULL;
@@ -183,14 +187,19 @@ enum exit_code client_restore_cancel(struct client_session *session,
     ASSERT(set.count > 0);
     vm = set.disks[0].vm;
     for (size_t i = 0; i < set.count; i++) {
+        /* If no disk has a restore, the coordinator says so of the last one. */
+        if (*set.disks[i].status->restore || (pending.count == 0 && i + 1 == set.count)) {
+            pending.disks[pending.count++] = set.disks[i];
+        }
+    }
+    CLIENT_TRY(joint_disks_fill(session, &pending, &joint));
+    for (size_t i = 0; i < pending.count - joint.count; i++) {
         Tccp__VmRestoreCancel cancel = TCCP__VM_RESTORE_CANCEL__INIT;
 
-        /* If no disk has a restore, the coordinator says so of the last one. */
-        if (!*set.disks[i].status->restore && (*ret_response || i + 1 < set.count)) {
-            continue;
-        }
         cancel.vm = vm->vm;
-        cancel.disk = set.disks[i].status->id;
+        cancel.disk = pending.disks[i].status->id;
+        cancel.more_disks = joint.pointers;
+        cancel.n_more_disks = joint.count;
         tccp__admin_response__free_unpacked(TAKE(*ret_response), NULL);
         CLIENT_TRY(session_ask(session, SESSION_CHANGE, action,
                                ADMIN_REQUEST(vm_restore_cancel, &cancel), ret_response));

@@ -50,6 +50,7 @@ struct vm_launch_request {
     /* For a VM that is to get data disks before its first boot. They need command level 8. */
     bool stays_stopped;
     uint64_t later_disk_size; /* bytes */
+    bool needs_local_disk;    /* One of those disks is local. */
 
     /* For an image that another identity has signed (image_trust.h). */
     const char *signed_by;

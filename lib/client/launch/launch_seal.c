@@ -195,6 +195,7 @@ enum exit_code launch_message_make(const struct launch_job *launch, struct launc
     message->body.node = protobuf_string(launch->request->node ?: "");
     message->body.is_repeat = launch->request->is_repeat;
     message->body.stays_stopped = launch->request->stays_stopped;
+    message->body.local_disk = launch->request->needs_local_disk;
     message->body.later_disk_size = launch->request->later_disk_size;
     message->body.second_disks = message->list;
     status = launch->spec.disk_count > 0 ? disks_make(launch, message, &refusal) : STATUS_OK;

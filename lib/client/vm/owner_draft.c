@@ -48,6 +48,7 @@ struct owner_draft owner_draft_of_vm(const struct owned_vm *vm)
                           vm->status->owner_number_floor, secret_view(&vm->secret.plaintext));
 
     draft.replaces_memory = vm->has_other_owners;
+    draft.has_rival = vm->status->owners_conflict;
     draft.table.labels = owned_labels_digest(vm);
     if (!vm->is_change_void) {
         draft.table.policy_number = vm->change.version.number;
@@ -99,7 +100,7 @@ bool owner_draft_is_change(const struct owner_draft *draft)
 
     return !owner_table_same_roles(&draft->table, base) ||
            !digest_equal(&draft->table.first, &base->first) || draft->shown.number > base->number ||
-           draft->replaces_memory;
+           draft->replaces_memory || draft->has_rival;
 }
 
 /* --- signing --- */

@@ -19,6 +19,7 @@ struct owner_draft {
     uint64_t number_floor;
     struct view secret;
     bool replaces_memory; /* This machine knows a list that `base` contradicts. */
+    bool has_rival;       /* The VM's node has such a list. */
 
     struct owner_table table;
     unsigned key_count;

@@ -332,7 +332,7 @@ enum exit_code client_vm_resume(struct client_session *session, const struct vm_
 
 static bool has_its_rules(const Tccp__VmStatus *vm)
 {
-    return !vm->allow_pending;
+    return !vm->allow_pending && !vm->firewall_partial;
 }
 
 enum exit_code client_vm_allow(struct client_session *session, const struct vm_target *target,

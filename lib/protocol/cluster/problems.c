@@ -625,7 +625,7 @@ static void check_recovery(const struct finder *finder)
     if (status->vms_firewall_partial) {
         tell(finder, PROBLEM_VMS_FIREWALL_LOST, "",
              "`tccpctl vm list` names the VMs, and their owners run `tccpctl vm allow NAME RULES`",
-             "the recovery could not verify the latest firewall rules of VMs (%u)",
+             "a recovery or a rollback has lost the latest firewall rules of VMs (%u)",
              status->vms_firewall_partial);
     }
 }

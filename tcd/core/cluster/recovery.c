@@ -137,6 +137,10 @@ enum refusal_code recovery_suspect_rollback(struct registry *registry,
     /* Clients tell suspicions apart by this time, and the operator can stop the clock. */
     perimeter->rollback_suspected_s =
         max_u64(registry->time_s, perimeter->rollback_suspected_s + 1);
+    /* A node would take a new migration for the forgotten one of the same number. */
+    if (registry_level(registry) >= LEVEL_FORGOTTEN_RUNS) {
+        registry->next_migration = state_request_number_after(registry, registry->next_migration);
+    }
     digest_touch_perimeter(registry);
     /* Customers can read only the entries about their own VMs, so each VM gets one. */
     while ((vm = table_next(&registry->vms, &cursor))) {

@@ -75,6 +75,8 @@
     X(GRANT_ISSUED, "grant-issued", RESTS_REGISTRATION | RESTS_RENEWAL | RESTS_GENERATION, 0)      \
     X(GRANT_WITHDRAWN, "grant-withdrawn", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(VM_LOCATED, "vm-located", RESTS_GENERATION, 0)                                               \
+    X(VM_RUN_RECALLED, "vm-run-recalled", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
+    X(VM_NUMBERS_RECALLED, "vm-numbers-recalled", RESTS_REGISTRATION | RESTS_GENERATION, 0)        \
     X(VM_REBOOT_REQUESTED, "vm-reboot-requested", RESTS_GENERATION, BY_USER)                       \
     X(VM_REBOOTED, "vm-rebooted", RESTS_REGISTRATION | RESTS_GENERATION, 0)                        \
     X(VM_ALLOWED, "vm-allowed", RESTS_GENERATION, BY_CUSTOMER)                                     \
@@ -490,6 +492,14 @@ struct fact_list {
     struct audit_fact *items;
 };
 
+/* See VmRunRecalled in proto/command.proto. */
+struct recalled_run {
+    uint64_t generation, grant_generation, start_generation;
+    bool runs, precedes_start;
+    uint32_t vcpu_count;
+    uint64_t memory_size;
+};
+
 struct command {
     enum command_kind kind;
     uint64_t time_s;
@@ -610,7 +620,7 @@ struct command {
             struct guest_launch guest;
             unsigned disk_count;
             struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
-            bool stays_stopped, is_strict;
+            bool stays_stopped, has_local_disk, is_strict;
         } launch_authorized;
         struct new_policy policy_changed;
         struct {
@@ -638,7 +648,9 @@ struct command {
             bool accepts_rollback;           /* RESTART_AUTHORIZED, DISK_ATTACHED */
             struct vm_hardware hardware;     /* VM_LOCATED */
             uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
-            uint64_t reboot_number;          /* VM_REBOOTED */
+            uint64_t reboot_number;          /* VM_REBOOTED, VM_NUMBERS_RECALLED */
+            uint64_t allow_number;           /* VM_NUMBERS_RECALLED */
+            struct recalled_run run;         /* VM_RUN_RECALLED */
             uint64_t saved_generation;       /* VM_STOPPED, VM_MEMORY_FOUND */
             bool resumes_by_itself;          /* VM_SUSPEND_REQUESTED */
             struct view cpu;                 /* VM_CPU_REPORTED */
@@ -665,6 +677,8 @@ struct command {
             struct view key_box;               /* DISK_ADDED, DISK_ATTACHED */
             unsigned disk_count; /* SNAPSHOTS_REQUESTED, with `snapshot`: beside the first */
             struct digest disk_ids[SECOND_DISK_COUNT_MAX];
+            unsigned more_count; /* SNAPSHOT_DELETED, _RESTORED, RESTORE_CANCELLED */
+            struct digest more_disk_ids[SECOND_DISK_COUNT_MAX];
         } vm;
         struct {
             uint64_t migration;

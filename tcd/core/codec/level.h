@@ -60,6 +60,9 @@ enum {
     LEVEL_FINAL_STOPS = 8,    /* a VM that was asked to stop does not revert to another copy */
     LEVEL_BEGUN_RESTORES = 8, /* the snapshot of an interrupted restore cannot be deleted */
     LEVEL_ROLLBACK_MARKS = 9, /* VMs and disks record which rollbacks came before them */
+    LEVEL_FORGOTTEN_RUNS = 9, /* the state catches up with nodes after a rollback */
+    LEVEL_JOINT_CHANGES = 9,  /* one command deletes or restores the snapshots of several disks */
+    LEVEL_DISK_REUSE = 9,     /* detached disks name their last VM; a launch can stay local */
     LEVEL_STRICT = 9,         /* the statement on strict mode */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
     LEVEL_LATEST = 9,         /* that this version knows */

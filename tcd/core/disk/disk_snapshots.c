@@ -503,7 +503,7 @@ bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *
     const struct vm_snapshot *wanted = find_wanted(disk);
 
     return wanted && cut->writer >= disk->state.writer &&
-           disk_state_ends(registry, cut, &wanted->state);
+           disk_state_ends(registry, disk, cut, &wanted->state);
 }
 
 enum refusal_code snapshot_taken(struct registry *registry, const struct command *command)
@@ -561,15 +561,45 @@ enum refusal_code snapshot_failed(struct registry *registry, const struct comman
 
 /* --- deleting --- */
 
-static enum refusal_code check_named(struct registry *registry, const struct disk *disk,
-                                     const struct command *command)
+/* The disks that a deletion, a restore or its cancellation changes together. */
+struct disk_group {
+    unsigned count;
+    struct disk *disks[DISK_SLOT_COUNT];
+};
+
+/* Finds the disks of the command, and checks all of them before any is changed. */
+static enum refusal_code group_check(struct registry *registry, const struct command *command,
+                                     enum refusal_code (*check)(struct registry *, struct disk *),
+                                     struct disk_group *ret_group)
 {
+    const struct vm *vm = vm_of_command(registry, command);
+
+    *ret_group = (struct disk_group){1, {disk_of_command(registry, command)}};
     TRY_VERDICT(disk_check_owners_word(registry, command));
-    if (!find_named(disk, command->vm.snapshot.text)) {
-        return state_refuse(registry, REFUSAL_NOT_FOUND, "it has no snapshot named %s",
-                            command->vm.snapshot.text);
+    for (unsigned i = 1; i < vm->disk_count; i++) {
+        bool is_named = false;
+
+        for (unsigned k = 0; k < command->vm.more_count; k++) {
+            is_named |= digest_equal(&command->vm.more_disk_ids[k], &vm->disks[i]->id);
+        }
+        if (is_named && vm->disks[i] != ret_group->disks[0]) {
+            TRY_VERDICT(disk_check_owner(registry, vm->disks[i], command));
+            ret_group->disks[ret_group->count++] = vm->disks[i];
+        }
+    }
+    if (ret_group->count != 1 + command->vm.more_count) {
+        return state_refuse(registry, REFUSAL_NOT_FOUND, "not all those disks are attached to it");
+    }
+    for (unsigned i = 0; i < ret_group->count; i++) {
+        TRY_VERDICT(check(registry, ret_group->disks[i]));
     }
     return REFUSAL_NONE;
+}
+
+static enum refusal_code refuse_unnamed(struct registry *registry)
+{
+    return state_refuse(registry, REFUSAL_NOT_FOUND, "it has no snapshot named %s",
+                        registry->command->vm.snapshot.text);
 }
 
 void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_snapshot *snapshot)
@@ -586,24 +616,35 @@ void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_sna
     snapshots_litter(disk);
 }
 
-enum refusal_code snapshot_delete(struct registry *registry, const struct command *command)
+static enum refusal_code check_deletion(struct registry *registry, struct disk *disk)
 {
-    struct disk *disk = disk_of_command(registry, command);
-    struct vm_snapshot *snapshot, deleted;
+    const struct vm_snapshot *snapshot = find_named(disk, registry->command->vm.snapshot.text);
 
-    TRY_VERDICT(check_named(registry, disk, command));
-    snapshot = find_named(disk, command->vm.snapshot.text);
-    ASSERT(snapshot);
+    if (!snapshot) {
+        return refuse_unnamed(registry);
+    }
     if (snapshot->number == disk->snapshots.restore) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become this snapshot at its next start");
     }
-    if (snapshot->number == snapshot_needed(disk)) {
-        return refuse_half_restored(registry);
+    return snapshot->number == snapshot_needed(disk) ? refuse_half_restored(registry)
+                                                     : REFUSAL_NONE;
+}
+
+enum refusal_code snapshot_delete(struct registry *registry, const struct command *command)
+{
+    struct disk_group group;
+
+    TRY_VERDICT(group_check(registry, command, check_deletion, &group));
+    for (unsigned i = 0; i < group.count; i++) {
+        struct vm_snapshot *snapshot = find_named(group.disks[i], command->vm.snapshot.text);
+        struct vm_snapshot deleted;
+
+        ASSERT(snapshot);
+        deleted = *snapshot;
+        snapshot_remove(registry, group.disks[i], snapshot);
+        snapshot_note(registry, group.disks[i], &deleted);
     }
-    deleted = *snapshot;
-    snapshot_remove(registry, disk, snapshot);
-    snapshot_note(registry, disk, &deleted);
     return REFUSAL_NONE;
 }
 
@@ -651,31 +692,42 @@ static void remember(struct registry *registry, struct disk *disk, struct disk_s
     audit_number(registry, "former-sequence", former_sequence);
 }
 
-enum refusal_code snapshot_restore(struct registry *registry, const struct command *command)
+static enum refusal_code check_restore(struct registry *registry, struct disk *disk)
 {
-    struct disk *disk = disk_of_command(registry, command);
-    const struct vm_snapshot *snapshot;
+    const struct vm_snapshot *snapshot = find_named(disk, registry->command->vm.snapshot.text);
 
-    TRY_VERDICT(check_named(registry, disk, command));
-    snapshot = find_named(disk, command->vm.snapshot.text);
-    ASSERT(snapshot);
+    if (!snapshot) {
+        return refuse_unnamed(registry);
+    }
     if (snapshot->status != SNAPSHOT_READY) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the snapshot %s",
                             snapshot->status == SNAPSHOT_WANTED ? "is not taken yet"
                                                                 : "has failed");
     }
     /* That one is meant to keep what this would overwrite. */
-    if (find_wanted(disk)) {
-        return snapshot_refuse_meanwhile(registry, disk);
+    return find_wanted(disk) ? snapshot_refuse_meanwhile(registry, disk) : REFUSAL_NONE;
+}
+
+enum refusal_code snapshot_restore(struct registry *registry, const struct command *command)
+{
+    struct disk_group group;
+
+    TRY_VERDICT(group_check(registry, command, check_restore, &group));
+    for (unsigned i = 0; i < group.count; i++) {
+        struct disk *disk = group.disks[i];
+        const struct vm_snapshot *snapshot = find_named(disk, command->vm.snapshot.text);
+
+        ASSERT(snapshot);
+        if (disk->snapshots.restore == 0) {
+            disk->snapshots.before_restore = disk->state;
+        }
+        disk->snapshots.restore = snapshot->number;
+        remember(registry, disk, snapshot->state,
+                 "its disk becomes a snapshot's at its next start");
+        audit_text(registry, "snapshot", snapshot->name.text);
+        audit_number(registry, "number", snapshot->number);
+        digest_touch_vm(registry, disk->vm);
     }
-    if (disk->snapshots.restore == 0) {
-        disk->snapshots.before_restore = disk->state;
-    }
-    disk->snapshots.restore = snapshot->number;
-    remember(registry, disk, snapshot->state, "its disk becomes a snapshot's at its next start");
-    audit_text(registry, "snapshot", snapshot->name.text);
-    audit_number(registry, "number", snapshot->number);
-    digest_touch_vm(registry, disk->vm);
     return REFUSAL_NONE;
 }
 
@@ -705,20 +757,27 @@ static void restore_drop(const struct registry *registry, struct disk *disk, uin
     }
 }
 
+static enum refusal_code check_cancellation(struct registry *registry, struct disk *disk)
+{
+    return disk->snapshots.restore != 0
+               ? REFUSAL_NONE
+               : state_refuse(registry, REFUSAL_WRONG_STATE, "no snapshot is to be restored");
+}
+
 /* Else a snapshot whose files are gone would keep the VM from a disk that is whole. */
 enum refusal_code restore_cancel(struct registry *registry, const struct command *command)
 {
-    struct disk *disk = disk_of_command(registry, command);
-    struct disk_state former;
+    struct disk_group group;
 
-    TRY_VERDICT(disk_check_owners_word(registry, command));
-    if (disk->snapshots.restore == 0) {
-        return state_refuse(registry, REFUSAL_WRONG_STATE, "no snapshot is to be restored");
+    TRY_VERDICT(group_check(registry, command, check_cancellation, &group));
+    for (unsigned i = 0; i < group.count; i++) {
+        struct disk *disk = group.disks[i];
+        const struct disk_state former = disk->snapshots.before_restore;
+
+        restore_drop(registry, disk, former.writer);
+        remember(registry, disk, former, "the restore of a snapshot was cancelled");
+        digest_touch_vm(registry, disk->vm);
     }
-    former = disk->snapshots.before_restore;
-    restore_drop(registry, disk, former.writer);
-    remember(registry, disk, former, "the restore of a snapshot was cancelled");
-    digest_touch_vm(registry, disk->vm);
     return REFUSAL_NONE;
 }
 

@@ -60,14 +60,21 @@ bool disk_may_open_as(const struct disk *disk, const struct disk_state *opened)
                                                 opened->sequence > remembered->sequence));
 }
 
-/* The state knows every writer of its own era. One that a recovery made it forget may have begun at
- * any sequence: its owner may have accepted an older disk. */
-static bool is_later(const struct registry *registry, const struct disk_state *said,
-                     const struct disk_state *remembered)
+/* A writer that a recovery has forgotten may have begun at any sequence, because its owner may have
+ * accepted an older disk. One that a rollback has forgotten is known only from its node, and so has
+ * to continue from the recorded write. */
+static bool is_later(const struct registry *registry, const struct disk *disk,
+                     const struct disk_state *said, const struct disk_state *remembered)
 {
-    return said->writer == remembered->writer ? said->sequence > remembered->sequence
-                                              : said->writer > remembered->writer &&
-                                                    era_of(said->writer) < registry->perimeter.era;
+    if (said->writer <= remembered->writer) {
+        return said->writer == remembered->writer && said->sequence > remembered->sequence;
+    }
+    if (era_of(said->writer) < registry->perimeter.era) {
+        return true;
+    }
+    return registry_level(registry) >= LEVEL_FORGOTTEN_RUNS &&
+           said->writer < disk_generation(disk) &&
+           (said->sequence > remembered->sequence || same_writes(said, remembered));
 }
 
 static bool is_being_written(const struct disk *disk)
@@ -75,11 +82,11 @@ static bool is_being_written(const struct disk *disk)
     return vm_disk_lasts(disk->vm) && !disk->is_opening && !disk->state.closed;
 }
 
-bool disk_state_ends(const struct registry *registry, const struct disk_state *said,
-                     const struct disk_state *earlier)
+bool disk_state_ends(const struct registry *registry, const struct disk *disk,
+                     const struct disk_state *said, const struct disk_state *earlier)
 {
     return said->closed && disk_state_is_possible(said) &&
-           (is_later(registry, said, earlier) ||
+           (is_later(registry, disk, said, earlier) ||
             (said->writer == earlier->writer && same_writes(said, earlier)));
 }
 
@@ -87,7 +94,7 @@ bool disk_state_ends(const struct registry *registry, const struct disk_state *s
 static bool is_last_state(const struct registry *registry, const struct disk *disk,
                           const struct disk_state *said)
 {
-    return said && is_being_written(disk) && disk_state_ends(registry, said, &disk->state);
+    return said && is_being_written(disk) && disk_state_ends(registry, disk, said, &disk->state);
 }
 
 /* What a node has said of this disk, among those of its VM; NULL: nothing. */
@@ -99,13 +106,13 @@ static const struct disk_state *said_of(const struct disk *disk, const struct di
 
 /* --- a run, from its start to its end --- */
 
-void disk_launch(struct vm *vm, const struct node *node)
+void disk_launch(struct vm *vm, const struct node *node, bool is_local)
 {
     disk_init_boot(vm);
     if (!vm_disk_lasts(vm)) {
         return;
     }
-    if (placement_shares_disk(node, &vm->policy)) {
+    if (!is_local && placement_shares_disk(node, &vm->policy)) {
         memcpy(vm->disk.storage, node->host.storage, sizeof vm->disk.storage);
     } else {
         vm->disk.node = node->id;
@@ -227,7 +234,8 @@ enum refusal_code disk_check_note(const struct registry *registry, const struct 
     if (!disk_state_is_possible(&note->state)) {
         return REFUSAL_MALFORMED;
     }
-    return is_later(registry, &note->state, &disk->state) ? REFUSAL_NONE : REFUSAL_STALE_VERSION;
+    return is_later(registry, disk, &note->state, &disk->state) ? REFUSAL_NONE
+                                                                : REFUSAL_STALE_VERSION;
 }
 
 enum refusal_code disks_noted(struct registry *registry, const struct command *command)

@@ -42,7 +42,7 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
 enum refusal_code disk_resize(struct registry *registry, const struct command *command);
 
 /* Each is its command's part, once that is certain to be executed. Before the VM has an owner: */
-void disk_launch(struct vm *vm, const struct node *node);
+void disk_launch(struct vm *vm, const struct node *node, bool is_local);
 void disk_restart(const struct registry *registry, struct vm *vm);
 void disk_grant(struct vm *vm);
 /* True: the copy has yet to open the disk. */
@@ -65,8 +65,8 @@ void disk_migration_aborted(struct vm *vm);
 /* Is it a state at all? */
 bool disk_state_is_possible(const struct disk_state *state);
 /* Could a store that was at `earlier` have closed its files so, then or later? */
-bool disk_state_ends(const struct registry *registry, const struct disk_state *said,
-                     const struct disk_state *earlier);
+bool disk_state_ends(const struct registry *registry, const struct disk *disk,
+                     const struct disk_state *said, const struct disk_state *earlier);
 /* The command is from one of the disk's owners. */
 enum refusal_code disk_check_owner(struct registry *registry, const struct disk *disk,
                                    const struct command *command);

@@ -87,7 +87,7 @@ enum refusal_code live_detach_finish(struct registry *registry, const struct com
     TRY_VERDICT(check_report(registry, disk, command));
     /* Without a closed state that follows the last checkpoint, the disk next opens as it would
      * after a crash. */
-    if (disk_state_ends(registry, &command->vm.disk, &disk->state)) {
+    if (disk_state_ends(registry, disk, &command->vm.disk, &disk->state)) {
         disk->state = command->vm.disk;
     }
     second_disk_detach_and_note(registry, disk, "");

@@ -117,6 +117,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
     disk->key_box = state_copy(key_box);
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");
+    state_text(disk->last_vm_name, sizeof disk->last_vm_name, "");
     disk->vm = vm;
     disk->is_opening = vm->state != VM_STOPPED;
     disk_decide(registry, disk);
@@ -412,6 +413,9 @@ static void detach(struct registry *registry, struct disk *disk, const char *det
     bytes_free(&disk->key_box);
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, detail);
+    if (registry_level(registry) >= LEVEL_DISK_REUSE) {
+        state_text(disk->last_vm_name, sizeof disk->last_vm_name, vm->name.text);
+    }
     disk->vm = NULL;
     disk->is_opening = false;
     disk->detach_grace_ms = 0;

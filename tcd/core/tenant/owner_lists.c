@@ -81,7 +81,22 @@ uint64_t disk_owner_list_number(const struct disk *disk)
 
 uint64_t owner_number_floor(const struct registry *registry, const struct disk *disk)
 {
-    return max_u64(disk_owner_table(disk).number, lost_history_now(registry));
+    const uint64_t floor = max_u64(disk_owner_table(disk).number, lost_history_now(registry));
+
+    if (registry_level(registry) < LEVEL_FORGOTTEN_RUNS ||
+        registry->perimeter.rollback_suspected_s == 0) {
+        return floor;
+    }
+    return state_request_number_after(registry, floor) - 1;
+}
+
+bool owner_number_may_be_lost(const struct registry *registry, const struct disk *disk,
+                              uint64_t number, uint64_t registration)
+{
+    /* A rollback begins no era, so the agent of a running VM may have a lost list of any number. */
+    return number < lost_history_now(registry) ||
+           (registry_level(registry) >= LEVEL_FORGOTTEN_RUNS && disk && !disk->is_data &&
+            !vm_has_ended(disk->vm) && disk->vm->owner.registration == registration);
 }
 
 /* --- records --- */
@@ -235,7 +250,7 @@ static enum status check_change(const struct registry *registry, const struct di
     }
     /* An administrator of the new list can hand it in again after a recovery. */
     if (digest_is_zero(&command->actor)
-            ? table->number >= lost_history_now(registry)
+            ? !owner_number_may_be_lost(registry, disk, table->number, command->rests.registration)
             : !disk_is_owned_by(disk, &command->actor) &&
                   owner_table_find(table, &command->actor).role != OWNER_ADMIN) {
         return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,

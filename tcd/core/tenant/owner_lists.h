@@ -24,6 +24,10 @@ enum owner_role vm_role_of(const struct vm *vm, const struct digest *key_id);
 uint64_t disk_owner_list_number(const struct disk *disk);
 /* The next list should have a higher number than this, so that it outranks any that was lost. */
 uint64_t owner_number_floor(const struct registry *registry, const struct disk *disk);
+/* Whether the coordinator may restore a list of this number by itself. `registration` is that of
+ * the agent which enforces the list, or 0. The disk may be NULL. */
+bool owner_number_may_be_lost(const struct registry *registry, const struct disk *disk,
+                              uint64_t number, uint64_t registration);
 /* Refuses with NOT_AUTHORIZED, and names both roles. */
 WARN_UNUSED enum status vm_check_role(const struct vm *vm, const struct digest *key_id,
                                       enum owner_role needed, struct refusal *ret_refusal);

@@ -153,6 +153,9 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
         return refuse_first_version(registry, "has no network card");
     }
     guest_set_allow(&vm->guest, &command->vm.allow);
+    if (registry_level(registry) >= LEVEL_FORGOTTEN_RUNS) {
+        vm->recall.is_firewall_partial = false;
+    }
     vm->guest.allow_number = state_request_number_after(registry, vm->guest.allow_number);
     vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);

@@ -78,6 +78,7 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
         .new_disk_size = guest->traits.disk_lasts ? launch_disk_size(launch) : 0,
         .needs = needs_of(&guest->traits, launch->launch_authorized.disk_count)};
 
+    demand.wants_local_disk = launch->launch_authorized.has_local_disk;
     for (unsigned i = 0; i < demand.network_count; i++) {
         demand.networks[i] = guest->networks[i].text;
     }
@@ -239,7 +240,9 @@ static uint64_t space_needed(const struct node *node, const struct placement_dem
     if (demand->moving) {
         return demand->moving_size;
     }
-    return placement_shares_disk(node, demand->policy) ? 0 : demand->new_disk_size;
+    return !demand->wants_local_disk && placement_shares_disk(node, demand->policy)
+               ? 0
+               : demand->new_disk_size;
 }
 
 /* The overlay of a VM that may migrate is shared too. Such a VM does not fall back on a local disk,

@@ -20,6 +20,7 @@ struct placement_demand {
     const char *networks[GUEST_CARD_COUNT_MAX];
     /* Of a disk that lasts; else zeroes. */
     uint64_t new_disk_size; /* bytes, of those that are yet to be made */
+    bool wants_local_disk;  /* They are local even on a node with shared storage. */
     const char *storage;    /* the shared folder that it lies in */
     /* No node but this one before that time: the disk lies there, or may still be written there. */
     uint64_t disk_node, disk_node_until_s;

@@ -135,7 +135,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->memory_size = command->launch_authorized.memory_size;
     vm->release_count = 1;
     guest_launch(registry, vm, &command->launch_authorized.guest);
-    disk_launch(vm, node);
+    disk_launch(vm, node, command->launch_authorized.has_local_disk);
     vm->disk.is_strict = command->launch_authorized.is_strict;
     rollback_mark_new(registry, &vm->disk);
     ownership_note_action(registry, vm, ACTION_START);

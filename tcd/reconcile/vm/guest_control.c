@@ -5,6 +5,7 @@
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/vm/forgotten_runs.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/disk/disk_commands.h"
@@ -40,7 +41,7 @@ struct guest_record {
     struct last_attempt sent_allow, sent_reboot, sent_stop, sent_suspend, sent_disks;
     uint64_t labeled_number;      /* of the firewall in the last label that was sent for its sake */
     uint64_t recorded_generation; /* at which an ALLOW was last sent */
-    uint64_t rebooted_ms;         /* when that was proposed last */
+    uint64_t rebooted_ms, recalled_ms; /* when those were proposed last */
 };
 
 static void record_finalize(void *argument, UNUSED enum status status)
@@ -150,6 +151,7 @@ struct guest_condition guest_control_condition(const struct guest_control *guest
     return (struct guest_condition){
         .is_allow_pending = is_allow_pending(vm, record),
         .owners = owner_records_condition(&guests->owners, vm),
+        .rival_owner_number = owner_records_rival_number(&guests->owners, vm),
         .panicked_at_s = record ? record->panicked_at_s : 0,
         .problem = record && !vm_has_ended(vm) ? record->problem : "",
         .boot = record && vm->state == VM_RUNNING ? record->boot : NULL,
@@ -376,6 +378,23 @@ static const struct vm *subject_of(const struct guest_control *guests, const str
                : NULL;
 }
 
+/* The node would ignore a later request whose number it has seen in a history that is lost. */
+static void numbers_compare(struct guest_control *guests, const struct vm *vm,
+                            const struct node *node, const Tccp__GuestStatus *status)
+{
+    const struct registry *registry = context_registry(guests->context);
+    struct guest_record *record = record_map_get(guests->records, &vm->id);
+
+    if ((forgotten_request(registry, status->allow_number, vm->guest.allow_number) ||
+         forgotten_request(registry, status->reboot_number, vm->guest.reboot_number)) &&
+        context_is_due(guests->context, &record->recalled_ms, PROPOSE_AGAIN_MS)) {
+        context_propose(guests->context, vm, node,
+                        &(struct command){.kind = COMMAND_VM_NUMBERS_RECALLED,
+                                          .vm = {.allow_number = status->allow_number,
+                                                 .reboot_number = status->reboot_number}});
+    }
+}
+
 void guest_control_receive(struct guest_control *guests, const struct node *node,
                            struct view message)
 {
@@ -389,6 +408,7 @@ void guest_control_receive(struct guest_control *guests, const struct node *node
         record_update(vm, status, record);
         firewall_records_compare(&guests->firewalls, vm, node, status);
         owner_records_compare(&guests->owners, vm, status);
+        numbers_compare(guests, vm, node, status);
         /* An order brings the rules without their signed record. */
         if (status->allow_record.len == 0 && record->recorded_generation != vm->generation &&
             status->allow_number == vm->guest.allow_number && !vm_disk_lasts(vm) &&

@@ -1,5 +1,6 @@
 #include "tcd/reconcile/vm/owner_records.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
 #include "lib/protocol/disk/second_disk.h"
 #include "lib/protocol/vm/launch_request.h"
@@ -15,12 +16,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LABEL_COUNT_MAX = 2048, REPEAT_MS = 2000 };
+enum {
+    LABEL_COUNT_MAX = 2048,
+    REPEAT_MS = 2000,
+    RIVAL_LEAD_MAX = 1024, /* The state would refuse a list whose number a node had inflated. */
+};
 
 struct owner_record {
     struct digest disk;
     uint64_t labeled_number;               /* of the list in the last label that was sent */
     uint64_t generation, confirmed_number; /* from the last status of the VM's node */
+    struct digest confirmed_table;         /* likewise; zero from agents of release 0.4 */
     struct last_attempt sent;
 };
 
@@ -103,9 +109,10 @@ static void orphan_keep(struct owner_records *records, const struct owner_list *
     table_insert(&records->orphans, orphan);
 }
 
-/* `label` is the one that holds the list, or NULL. */
+/* `label` is the one that holds the list, or NULL. `registration` is 0 unless an agent enforces the
+ * list. */
 static void list_receive(struct owner_records *records, struct view bytes,
-                         const struct signed_message *label)
+                         const struct signed_message *label, uint64_t registration)
 {
     const struct registry *registry = context_registry(records->context);
     struct command command = {.kind = COMMAND_OWNERS_CHANGED, .owners_changed.list = bytes};
@@ -114,11 +121,13 @@ static void list_receive(struct owner_records *records, struct view bytes,
     struct owner_list list;
     enum status status;
 
-    if (owner_list_parse(bytes, &list) != STATUS_OK ||
-        list.table.number >= lost_history_now(registry)) {
+    if (owner_list_parse(bytes, &list) != STATUS_OK) {
         return;
     }
     disk = registry_disk(registry, &list.table.subject);
+    if (!owner_number_may_be_lost(registry, disk, list.table.number, registration)) {
+        return;
+    }
     if (!disk) {
         orphan_keep(records, &list, label);
         return;
@@ -130,6 +139,9 @@ static void list_receive(struct owner_records *records, struct view bytes,
     if (status != STATUS_OK) {
         log_vm_failure("owners-not-restored", &disk->id, status, &refusal);
         return;
+    }
+    if (list.table.number >= lost_history_now(registry)) {
+        command.rests.registration = registration;
     }
     command.owners_changed.replaces = disk_owner_table(disk).number;
     consensus_propose(records->context->consensus, &command, ignore_outcome, NULL);
@@ -145,7 +157,7 @@ void owner_records_receive(struct owner_records *records, const Tccp__VmInventor
                                  NULL) == STATUS_OK &&
             command_decode(bytes_view(&message.document), &label) == STATUS_OK &&
             label->kind == COMMAND_DISK_FOUND) {
-            list_receive(records, label->disk_found.owner_list, &message);
+            list_receive(records, label->disk_found.owner_list, &message, 0);
         }
     }
 }
@@ -158,22 +170,60 @@ void owner_records_compare(struct owner_records *records, const struct vm *vm,
 
         record->generation = status->generation;
         record->confirmed_number = status->owner_number;
-        list_receive(records, protobuf_view(status->owner_list), NULL);
+        if (digest_of_view(protobuf_view(status->owner_digest), &record->confirmed_table) !=
+            STATUS_OK) {
+            record->confirmed_table = (struct digest){{0}};
+        }
+        list_receive(records, protobuf_view(status->owner_list), NULL, vm->owner.registration);
     }
 }
 
 /* --- to the nodes --- */
 
+/* Whether the node has a list that the state has lost, and for which it refuses the state's. */
+static bool has_rival(const struct owner_records *records, const struct vm *vm)
+{
+    const struct owner_record *record = record_map_find(records->records, &vm->id);
+    struct owner_table table;
+    struct digest digest;
+
+    if (vm->state != VM_RUNNING || !record || record->generation != vm->generation) {
+        return false;
+    }
+    table = disk_owner_table(&vm->disk);
+    digest = sha256(table.document);
+    return record->confirmed_number > table.number ||
+           (record->confirmed_number == table.number && !digest_is_zero(&record->confirmed_table) &&
+            !digest_equal(&record->confirmed_table, &digest));
+}
+
+uint64_t owner_records_rival_number(const struct owner_records *records, const struct vm *vm)
+{
+    const struct owner_record *record = record_map_find(records->records, &vm->id);
+
+    if (!has_rival(records, vm)) {
+        return 0;
+    }
+    return min_u64(record->confirmed_number,
+                   owner_number_floor(context_registry(records->context), &vm->disk) +
+                       RIVAL_LEAD_MAX);
+}
+
+/* A node that is sent an older list than its own answers with its own. */
 static bool is_pending(const struct owner_records *records, const struct vm *vm)
 {
     const struct owner_record *record;
 
-    if (vm->disk.owners.list.size == 0 || vm->state != VM_RUNNING) {
+    if (vm->state != VM_RUNNING) {
         return false;
     }
+    if (has_rival(records, vm)) {
+        return true;
+    }
     record = record_map_find(records->records, &vm->id);
-    return !record || record->generation != vm->generation ||
-           record->confirmed_number < disk_owner_list_number(&vm->disk);
+    return vm->disk.owners.list.size > 0 &&
+           (!record || record->generation != vm->generation ||
+            record->confirmed_number < disk_owner_list_number(&vm->disk));
 }
 
 const char *owner_records_condition(const struct owner_records *records, const struct vm *vm)
@@ -248,12 +298,9 @@ bool owner_records_reconcile(struct owner_records *records, const struct disk *d
     bool is_busy;
 
     if (orphan) {
-        list_receive(records, (struct view){orphan->list, orphan->size}, NULL);
+        list_receive(records, (struct view){orphan->list, orphan->size}, NULL, 0);
         free(orphan);
     }
-    if (disk->owners.list.size == 0) {
-        return false;
-    }
-    is_busy = label_update(records, disk);
+    is_busy = disk->owners.list.size > 0 && label_update(records, disk);
     return (!disk->is_data && agent_update(records, disk->vm)) || is_busy;
 }

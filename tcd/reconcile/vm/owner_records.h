@@ -1,6 +1,6 @@
 /*
- * Brings owner lists to the nodes, and takes them back after a recovery. A running VM's agent holds
- * its list in memory, and the label of each persistent disk has a copy.
+ * Brings owner lists to the nodes, and takes them back after a recovery or a rollback. A running
+ * VM's agent holds its list in memory, and the label of each persistent disk has a copy.
  *
  * Invariant: a list from a node counts only by its own signatures. It has to verify from the launch
  * request or the disk's key grant, and to follow from the table that the state has.
@@ -27,6 +27,9 @@ void owner_records_clear(struct owner_records *records);
 bool owner_records_reconcile(struct owner_records *records, const struct disk *disk);
 /* VmStatus.owners_condition. */
 const char *owner_records_condition(const struct owner_records *records, const struct vm *vm);
+/* If the VM's node has a list that the state has lost, the next list has to exceed this number.
+ * Otherwise it is 0. */
+uint64_t owner_records_rival_number(const struct owner_records *records, const struct vm *vm);
 
 void owner_records_receive(struct owner_records *records, const Tccp__VmInventory *inventory);
 /* Handles a status from the VM's node. */

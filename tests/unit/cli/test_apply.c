@@ -124,7 +124,7 @@ static bool is_in_table(const char *name)
     return field->key != NULL;
 }
 
-/* A new option is a key at once, but only the rows of the table and labels are compared. For
+/* A new option is a key at once, but only the rows of the table are compared. For
  * needs-strict, `vm apply` checks the proof of a running VM instead. */
 TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
@@ -137,7 +137,7 @@ TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 
         (void)snprintf(word, sizeof word, " %s ", spec->name);
         if (!is_policy_option(spec->name) && !is_in_table(spec->name) &&
-            strcmp(spec->name, "label") != 0 && !strstr(launch_only, word)) {
+            !strstr(launch_only, word)) {
             fail_msg("vm apply does not compare --%s", spec->name);
         }
     }
@@ -280,10 +280,10 @@ static void plan_follow(struct apply_difference vm, bool may_restart)
 TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
 {
     static const struct apply_disk disks[] = {
-        {"a", APPLY_DISK_ATTACHED, 2, 2},
-        {"a", APPLY_DISK_ATTACHED, 1, 2},
-        {"a", APPLY_DISK_ABSENT, 0, 2},
-        {"a", APPLY_DISK_FREE, 1, 2},
+        {"a", APPLY_DISK_ATTACHED, .size = 2, .wanted_size = 2},
+        {"a", APPLY_DISK_ATTACHED, .size = 1, .wanted_size = 2},
+        {"a", APPLY_DISK_ABSENT, .size = 0, .wanted_size = 2},
+        {"a", APPLY_DISK_FREE, .size = 1, .wanted_size = 2},
     };
 
     for (enum apply_power power = APPLY_ABSENT; power <= APPLY_HELD; power++) {

@@ -65,6 +65,7 @@ UNIT_TCD = \
 	tests/unit/tcd/reconcile/test_disk_search \
 	tests/unit/tcd/reconcile/test_stale_copies \
 	tests/unit/tcd/reconcile/test_recovery_trust \
+	tests/unit/tcd/reconcile/test_rollback_claims \
 	tests/unit/tcd/reconcile/test_vm_search \
 	tests/unit/tcd/reconcile/test_vm_second_disks \
 	tests/unit/tcd/reconcile/test_vm_snapshots
@@ -139,6 +140,7 @@ tests_unit_tcd_reconcile_test_vm_release_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_disk_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_stale_copies_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_recovery_trust_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_rollback_claims_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_search_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_disk_moves_LDADD = $(LINK_LEADER_TEST)

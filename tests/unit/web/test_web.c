@@ -199,7 +199,7 @@ TEST(a_customers_page_shows_what_a_recovery_may_have_lost)
     render(&page, &sample, (struct page_query){"", "", ""});
     assert_true(has(&page, "may have forgotten your changes"));
     assert_true(has(&page, "disks that the recovered coordinator does not know"));
-    assert_true(has(&page, "could not verify the latest firewall rules"));
+    assert_true(has(&page, "has lost the latest firewall rules"));
 }
 
 TEST(a_graph_has_a_step_for_each_rate_and_a_gap_where_none_is_known)

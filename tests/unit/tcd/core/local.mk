@@ -42,6 +42,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_second_disks_in_use \
 	tests/unit/tcd/core/test_snapshot \
 	tests/unit/tcd/core/test_cpus \
+	tests/unit/tcd/core/test_forgotten_runs \
 	tests/unit/tcd/core/test_rollback_marks \
 	tests/unit/tcd/core/test_suspension \
 	tests/unit/tcd/core/test_versions \
@@ -83,6 +84,7 @@ tests_unit_tcd_core_test_second_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_second_disks_in_use_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_snapshot_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_cpus_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_forgotten_runs_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rollback_marks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_suspension_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_versions_LDADD = $(LINK_CORE_TEST)

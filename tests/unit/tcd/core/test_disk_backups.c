@@ -48,6 +48,46 @@ TEST(snapshots_of_several_disks_are_wanted_all_or_none)
     assert_int_equal(disk_used(), 4 * FIXTURE_DISK_SIZE);
 }
 
+/* The command for the boot disk's snapshot "a", and with it for that of a data disk. */
+static struct command jointly(enum command_kind kind, unsigned disk)
+{
+    struct command command = snapshot_of_data(kind);
+
+    command.vm.disk_id = (struct digest){{0}};
+    command.vm.more_disk_ids[command.vm.more_count++] = fixture_disk_id(disk);
+    return command;
+}
+
+TEST(snapshots_of_several_disks_are_restored_and_deleted_all_or_none)
+{
+    struct command taken;
+
+    run_with_data_on(SHARING);
+    stop_with_all_disks();
+    assert_done(snapshots_with(DATA));
+    taken = OF_VM(COMMAND_SNAPSHOT_TAKEN);
+    taken.vm.snapshot_number = snapshot_wanted(&vm()->disk)->number;
+    assert_done(taken);
+    assert_verdict(jointly(COMMAND_SNAPSHOT_RESTORED, DATA), "wrong-state");
+    assert_int_equal(vm()->disk.snapshots.restore, 0);
+    taken.vm.disk_id = data()->id;
+    taken.vm.snapshot_number = snapshot_wanted(data())->number;
+    assert_done(taken);
+
+    assert_done(snapshot_of_data(COMMAND_SNAPSHOT_RESTORED));
+    assert_verdict(jointly(COMMAND_SNAPSHOT_DELETED, DATA), "wrong-state");
+    assert_verdict(jointly(COMMAND_SNAPSHOT_DELETED, LOGS), "not-found");
+    assert_int_equal(vm()->disk.snapshots.count, 1);
+    assert_verdict(jointly(COMMAND_RESTORE_CANCELLED, DATA), "wrong-state");
+    assert_done(jointly(COMMAND_SNAPSHOT_RESTORED, DATA));
+    assert_true(vm()->disk.snapshots.restore != 0);
+    assert_done(jointly(COMMAND_RESTORE_CANCELLED, DATA));
+    assert_verdict_as(FIXTURE_BOB, jointly(COMMAND_SNAPSHOT_DELETED, DATA), "not-authorized");
+    assert_done(jointly(COMMAND_SNAPSHOT_DELETED, DATA));
+    assert_int_equal(fixture.outcome.leaf_count, 2);
+    assert_int_equal(vm()->disk.snapshots.count + data()->snapshots.count, 0);
+}
+
 TEST(only_an_owner_of_each_of_the_disks_asks_for_them_and_names_each_once)
 {
     struct command launch = fixture_lasting_launch(&fixture, OTHER_VM, SHARING), twice;

@@ -57,6 +57,8 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_KEY_REPLACED] = "",
     [COMMAND_VM_RESIZED] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
+    [COMMAND_VM_RUN_RECALLED] = "registration generation",
+    [COMMAND_VM_NUMBERS_RECALLED] = "registration generation",
     [COMMAND_NODE_REGISTERED] = "manifest epoch policy",
     [COMMAND_RENEWAL_BATCH] = "epoch",
     [COMMAND_LEASE_EXPIRED] = "registration renewal",
@@ -549,6 +551,13 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         break;
     case COMMAND_RECOVERED:
         command = fixture_recovery(fixture);
+        break;
+    case COMMAND_VM_RUN_RECALLED:
+    case COMMAND_VM_NUMBERS_RECALLED:
+        must(fixture, make_of_second_disk(fixture, COMMAND_DISK_ADDED));
+        command = fixture_vm_command(fixture, kind, 1);
+        command.vm.run.generation = kind == COMMAND_VM_RUN_RECALLED ? 9 : 0;
+        command.vm.reboot_number = kind == COMMAND_VM_NUMBERS_RECALLED;
         break;
     case COMMAND_VM_LOCATED:
         fixture_run(fixture, 1, 0);
