@@ -5,6 +5,8 @@
  */
 #include "tests/simulation/world.h"
 
+#include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tests/support/vm/guest_fixture.h"
 
@@ -59,19 +61,133 @@ struct digest disk_id(unsigned number)
     return number < VM_MAX ? world_vm_id(number) : fixture_disk_id(number - VM_MAX + 1);
 }
 
+/* Snapshots matter here only because they have to move with a migration. storage/ has the rest. */
+static uint64_t snapshot_bit(uint64_t number)
+{
+    return UINT64_C(1) << number % 64;
+}
+
 struct part disk_tell(const struct disk *disk)
 {
     const struct disk_order order = disk_order_of(disk);
     struct part part = {.is_there = true,
                         .is_opening = disk->is_opening,
                         .generation = (uint32_t)disk_generation(disk),
-                        .state = disk_stamp_of(&disk->state),
-                        .restore = (uint32_t)order.restore};
+                        .state = disk_stamp_of(&disk->state)};
 
     for (unsigned i = 0; i < order.snapshot_count; i++) {
-        part.ready[i] = (uint32_t)order.snapshots[i];
+        part.snapshots |= snapshot_bit(order.snapshots[i]);
     }
     return part;
+}
+
+/* ---- where files are: on each host, and in the shared directory ---- */
+
+struct folder *folder_of(struct world *world, unsigned host, unsigned disk)
+{
+    return &world->folders[disk][world->oracle.is_local[disk] ? host : HOST_COUNT];
+}
+
+static unsigned home_of(const struct registry *registry, const struct disk *disk)
+{
+    return disk_is_local(disk) ? world_host_number(registry, disk->node) : HOST_COUNT;
+}
+
+void folders_check(struct world *world, const struct registry *registry, const struct disk *disk)
+{
+    const unsigned home = home_of(registry, disk);
+    const struct folder *folder = &world->folders[disk_number_of(disk)][home];
+
+    /* The host of a detached disk may have been forgotten. */
+    if ((home < HOST_COUNT) == disk_is_local(disk) &&
+        (disk_tell(disk).snapshots & ~folder->snapshots) != 0) {
+        world_fail(world, "a snapshot is not where its disk %u is", disk_number_of(disk));
+    }
+}
+
+static bool holds_all_of(const struct files *files, const struct files *other)
+{
+    return files != other && files->sequence >= other->sequence &&
+           files->chains[other->sequence] == other->chains[other->sequence];
+}
+
+/* Before the disk's files on this host go. */
+static void check_loss(struct world *world, unsigned host, unsigned disk)
+{
+    const struct files *files = &folder_of(world, host, disk)->disk;
+    const struct disk *known = oracle_disk(world, disk);
+    const struct node *node = world_node(oracle_registry(world), host);
+    bool has_other = files->sequence == 0 || world->oracle.has_given_up[disk];
+
+    if (disk_is_deleted(known)) {
+        return;
+    }
+    for (unsigned place = 0; place < HOST_COUNT; place++) {
+        has_other |= holds_all_of(&world->folders[disk][place].disk, files);
+    }
+    if (!has_other || !disk_is_local(known) ||
+        (node && (node->id == known->node || node->id == known->spare))) {
+        world_fail(world, "host %u erases files of disk %u that is needed", host, disk);
+    }
+}
+
+/* But on a host that was given up at some time. */
+bool folders_are_tidy(const struct world *world, const struct registry *registry,
+                      const struct disk *disk)
+{
+    const unsigned home = home_of(registry, disk);
+
+    for (unsigned place = 0; place <= HOST_COUNT; place++) {
+        const struct folder *folder = &world->folders[disk_number_of(disk)][place];
+
+        if ((place != home || disk_is_deleted(disk)) && folder->is_made &&
+            !(place < HOST_COUNT ? world->oracle.was_out[place] : disk->is_to_erase)) {
+            return false;
+        }
+    }
+    return !snapshot_wanted(disk) && !leftovers_await_erasure(registry, disk);
+}
+
+void folder_erase(struct world *world, unsigned host, unsigned disk)
+{
+    check_loss(world, host, disk);
+    memset(folder_of(world, host, disk), 0, sizeof(struct folder));
+}
+
+void folder_expect(struct world *world, unsigned host, unsigned disk)
+{
+    struct folder *folder = folder_of(world, host, disk);
+
+    if (world->oracle.is_local[disk]) {
+        check_loss(world, host, disk);
+        folder->disk = (struct files){0};
+        folder->is_made = true;
+    }
+}
+
+void folder_send(struct world *world, unsigned host, unsigned vm, unsigned part)
+{
+    const unsigned disk = disk_number(vm, part);
+    const struct copy *source = &world->hosts[host].copies[vm];
+    struct folder *from = folder_of(world, host, disk), *to = folder_of(world, source->peer, disk);
+
+    if (from == to) {
+        return;
+    }
+    from->disk.flushed = from->disk.sequence;
+    to->disk = from->disk;
+    to->snapshots = from->snapshots & source->stores[part].told.snapshots;
+}
+
+bool folder_snapshot(struct world *world, const struct message *command)
+{
+    struct folder *folder = folder_of(world, command->to, disk_number(command->vm, command->part));
+
+    if (!folder->is_made || world_chance(world, 10)) {
+        return false;
+    }
+    folder->snapshots |= snapshot_bit(command->number);
+    return true;
 }
 
 /* ---- files ---- */
@@ -139,9 +255,6 @@ bool disk_open_part(struct world *world, const struct message *message, unsigned
     struct files *files = &folder->disk;
 
     folder->is_made = true;
-    if (told->restore != 0) {
-        folder_restore(world, message, part);
-    }
     if (!files_continue(files, told->state)) {
         check_refusal(world, message, part);
         return false;

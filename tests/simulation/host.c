@@ -548,20 +548,21 @@ static void receive_snapshot(struct world *world, const struct copy *copy,
                       copy->grant_generation == message->generation &&
                       copy->stores[message->part].has_begun;
     struct message reply = from_host(world, message->to, MESSAGE_TIDIED);
-    const struct snapshot_files *snapshot;
 
     reply.vm = message->vm;
     reply.generation = message->generation;
     reply.number = message->number;
     reply.part = message->part;
-    if (message->kind == MESSAGE_TIDY) {
-        folder_tidy(world, message);
-    } else if (runs || copy->state == COPY_ABSENT) {
-        snapshot = folder_snapshot(world, message, runs);
-        reply.kind = snapshot ? MESSAGE_TAKEN : MESSAGE_NOT_TAKEN;
-        reply.parts[reply.part].state = snapshot ? snapshot->cut : (struct stamp){0};
-    } else {
+    if (message->kind == MESSAGE_SNAPSHOT && !runs && copy->state != COPY_ABSENT) {
         return;
+    }
+    if (message->kind == MESSAGE_SNAPSHOT) {
+        reply.kind = folder_snapshot(world, message) ? MESSAGE_TAKEN : MESSAGE_NOT_TAKEN;
+    }
+    if (reply.kind == MESSAGE_TAKEN && runs) {
+        reply.parts[reply.part].state =
+            disk_flush(world, message->to, message->vm, message->part, false);
+        reply.parts[reply.part].state.closed = true;
     }
     send(world, &reply);
 }

@@ -10,7 +10,6 @@ tests_simulation_libsimulation_a_SOURCES = \
 	%D%/rotation.c \
 	%D%/suspension.c \
 	%D%/disks.c \
-	%D%/folders.c \
 	%D%/health.c \
 	%D%/host.c \
 	%D%/indexes.c \

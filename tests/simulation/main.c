@@ -41,7 +41,7 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
             "# seed %llu: %llu revisions, %llu refused, %llu repeated, %llu releases, "
             "%llu migrations, %llu reverts, %llu restarts, %llu readoptions, "
             "%llu withdrawals, %llu evacuations, %llu openings, %llu handovers, "
-            "%llu acceptances, %llu erasures, %llu snapshots, %llu restores, "
+            "%llu acceptances, %llu erasures, %llu snapshots, "
             "%llu moves, %llu spares, %llu attachments, %llu plugs\n",
             (unsigned long long)seed, (unsigned long long)world.oracle.history_count,
             (unsigned long long)world.oracle.refusals, (unsigned long long)world.oracle.repeats,
@@ -52,9 +52,9 @@ static bool passes(unsigned replicas, uint64_t seed, struct broken broken, bool 
             (unsigned long long)world.oracle.evacuations, (unsigned long long)world.oracle.openings,
             (unsigned long long)world.oracle.handovers,
             (unsigned long long)world.oracle.acceptances, (unsigned long long)world.oracle.erasures,
-            (unsigned long long)world.oracle.snapshots, (unsigned long long)world.oracle.restores,
-            (unsigned long long)world.oracle.moves, (unsigned long long)world.oracle.spares,
-            (unsigned long long)world.oracle.attachments, (unsigned long long)world.oracle.plugs);
+            (unsigned long long)world.oracle.snapshots, (unsigned long long)world.oracle.moves,
+            (unsigned long long)world.oracle.spares, (unsigned long long)world.oracle.attachments,
+            (unsigned long long)world.oracle.plugs);
     }
     return good;
 }

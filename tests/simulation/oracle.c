@@ -372,16 +372,13 @@ static void follow_owners_word(struct world *world, const struct command *comman
     }
     oracle->remembered[number] = disk_stamp_of(&disk->state);
     oracle->has_given_up[number] = true;
-    oracle->restore[number] = disk->snapshots.restore;
-    oracle->acceptances += command->kind == COMMAND_DISK_ACCEPTED;
-    oracle->spares += command->kind == COMMAND_DISK_ACCEPTED && disk->spare != 0;
-    /* A start may have overwritten the disk already. */
-    world->is_turned_back[number] |= command->kind == COMMAND_RESTORE_CANCELLED;
+    oracle->acceptances++;
+    oracle->spares += disk->spare != 0;
 }
 
 /* The command is about its VM. No grant before the opening is committed. */
-static void follow_attached(struct world *world, const struct registry *registry,
-                            const struct command *command, const struct disk *disk)
+static void follow_attached(struct world *world, const struct command *command,
+                            const struct disk *disk)
 {
     const unsigned vm = world_vm_number(&disk->vm->id), number = disk_number_of(disk);
     const bool is_named = vm_disk_by_id(disk->vm, &command->vm.disk_id) == disk;
@@ -395,16 +392,9 @@ static void follow_attached(struct world *world, const struct registry *registry
         oracle->openings++;
         oracle->plugs += !is_of_all;
         world->is_turned_back[number] = false;
-        if (oracle->restore[number] != 0) {
-            folder_check_restored(world, registry, disk, TAKE(oracle->restore[number]));
-            oracle->restores++;
-        }
     } else if (command->kind == COMMAND_GRANT_ISSUED && !oracle->is_opened[vm]) {
         world_fail(world, "VM %u is granted before its disk was opened", vm);
-    } else if (command->kind == COMMAND_DISK_ACCEPTED
-                   ? is_named || disk->spare != 0
-                   : is_named && (command->kind == COMMAND_SNAPSHOT_RESTORED ||
-                                  command->kind == COMMAND_RESTORE_CANCELLED)) {
+    } else if (command->kind == COMMAND_DISK_ACCEPTED && (is_named || disk->spare != 0)) {
         follow_owners_word(world, command, disk);
     }
     oracle->snapshots += is_named && command->kind == COMMAND_SNAPSHOT_TAKEN;
@@ -424,7 +414,7 @@ static void follow_disk(struct world *world, const struct registry *registry,
 
     if (is_executed && disk->vm && (command_kind_rests(command->kind) & RESTS_GENERATION) &&
         digest_equal(&command->vm.vm, &disk->vm->id)) {
-        follow_attached(world, registry, command, disk);
+        follow_attached(world, command, disk);
     }
     world->oracle.is_local[number] = disk_is_local(disk);
     folders_check(world, registry, disk);

@@ -48,11 +48,6 @@ static void owner_minds_snapshots(struct world *world, struct replica *replica, 
     command.vm.snapshot.text[0] = (char)('a' + world_draw(world, SNAPSHOT_NAME_COUNT));
     if (draw < 2) {
         command.kind = COMMAND_SNAPSHOT_DELETED;
-    } else if (disk->snapshots.restore != 0) {
-        command.kind = COMMAND_RESTORE_CANCELLED;
-    } else if (draw < 6 && vm_has_ended(vm) && disk->snapshots.count > 0) {
-        command.kind = COMMAND_SNAPSHOT_RESTORED;
-        command.vm.snapshot = disk->snapshots.items[0].name;
     } else if (draw == 7 && disk->is_data) {
         command.kind = COMMAND_SNAPSHOTS_REQUESTED;
         command.vm.disk_ids[command.vm.disk_count++] = disk->id;

@@ -4,7 +4,7 @@
  * drawn from one seed; the same seed gives the same run.
  *
  * What is real: the core, the log entries, raft. What is played: the coordinators' shell
- * (coordinator.c), launcher and agent (host.c), stores (disks.c), their files (folders.c), their
+ * (coordinator.c), launcher and agent (host.c), stores and their files (disks.c), their
  * owner (owner.c), looks at health (health.c), clients (client.c), all after
  * docs/internals/protocol.md, sections 3 to 6. What must never happen is watched by oracle.c.
  */
@@ -33,7 +33,6 @@ enum {
     REQUEST_MAX = 400, /* of a client */
     WRITE_MAX = 600,   /* to one disk */
     SNAPSHOT_NAME_COUNT = 2,
-    SNAPSHOT_FILES_MAX = 4, /* that a folder has room for */
 
     STORM_MS = 40000, /* then the faults end */
     LEASE_MS = 2000,
@@ -114,7 +113,7 @@ struct part {
     bool is_there, is_opening;
     uint32_t generation;
     struct stamp state;
-    uint32_t ready[SNAPSHOT_NAME_COUNT], restore; /* numbers of snapshots */
+    uint64_t snapshots; /* a bit for each that is ready */
 };
 
 struct memory_image {
@@ -130,19 +129,10 @@ struct files {
     uint32_t chains[WRITE_MAX + 1]; /* after each write */
 };
 
-struct snapshot_files {
-    uint32_t number;  /* 0: there are none */
-    unsigned taker;   /* host */
-    struct stamp cut; /* by a store that ran */
-    bool is_turned_back;
-    struct files files;
-};
-
 struct folder {
     bool is_made;
     struct files disk;
-    struct snapshot_files snapshots[SNAPSHOT_FILES_MAX];
-    uint64_t tidy_below;
+    uint64_t snapshots; /* as in struct part */
 };
 
 struct store {
@@ -324,10 +314,9 @@ struct oracle {
     bool is_opened[VM_MAX], is_local[DISK_MAX];
     bool has_given_up[DISK_MAX]; /* writes, by its owner's word */
     bool was_out[HOST_COUNT];    /* revoked, or not in the manifest */
-    uint64_t restore[DISK_MAX];
     struct stamp remembered[DISK_MAX];
     uint64_t openings, handovers, acceptances, erasures;
-    uint64_t snapshots, restores, moves, spares;
+    uint64_t snapshots, moves, spares;
     uint64_t attachments, plugs; /* of second disks; of those, to VMs that ran */
     uint64_t disk_steps;         /* commands about a VM whose disk lasts, accepted or refused */
     uint64_t withdrawals, evacuations, resumes;
@@ -479,21 +468,16 @@ void health_copy_runs(struct world *world, unsigned host, unsigned vm);
 /* Of a VM that runs. */
 bool health_is_settled(const struct world *world, const struct vm *vm);
 
-/* folders.c */
+/* disks.c: where files are */
 struct folder *folder_of(struct world *world, unsigned host, unsigned disk);
 void folder_erase(struct world *world, unsigned host, unsigned disk);
 /* The destination of a migration makes room for a local disk; the source sends it. */
 void folder_expect(struct world *world, unsigned host, unsigned disk);
 void folder_send(struct world *world, unsigned host, unsigned vm, unsigned part);
-void folder_tidy(struct world *world, const struct message *command);
-/* NULL: it has failed. */
-const struct snapshot_files *folder_snapshot(struct world *world, const struct message *command,
-                                             bool runs);
-void folder_restore(struct world *world, const struct message *order, unsigned part);
-/* Each ready snapshot lies with the disk; the disk that was just opened is that snapshot. */
+/* Returns false if it has failed. */
+bool folder_snapshot(struct world *world, const struct message *command);
+/* Each ready snapshot lies with the disk. */
 void folders_check(struct world *world, const struct registry *registry, const struct disk *disk);
-void folder_check_restored(struct world *world, const struct registry *registry,
-                           const struct disk *disk, uint64_t restored);
 /* Nothing lies anywhere that nobody needs, and nothing is still to be done there. */
 bool folders_are_tidy(const struct world *world, const struct registry *registry,
                       const struct disk *disk);
