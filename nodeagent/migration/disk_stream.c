@@ -5,6 +5,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/crypto/kdf.h"
 #include "lib/disk/store_archive.h"
+#include "lib/perimeter/era.h"
 #include "lib/protocol/migration/migration_session.h"
 #include "lib/transport/address.h"
 #include "nodeagent/storage/disk_disposal.h"
@@ -326,6 +327,25 @@ static enum status record_receive(struct channel *channel, const struct disk_pla
     return disk_driver(incoming)->write_record(incoming, record, bytes_view(&frame));
 }
 
+/* A rollback gives a generation out again, so the mark also covers what is to be moved. Like every
+ * mark, it shows the era of its move. */
+static uint64_t arrival_mark(const struct disk_stream *stream)
+{
+    const struct disk_order *order = &stream->order;
+    uint64_t numbers[2 + DISK_SNAPSHOT_COUNT_MAX] = {htobe64(stream->generation),
+                                                     htobe64(order->state.writer)};
+    struct digest digest;
+    struct reader reader;
+
+    for (unsigned i = 0; i < order->snapshot_count; i++) {
+        numbers[2 + i] = htobe64(order->snapshots[i]);
+    }
+    digest = sha256_two(digest_view(&order->state.chain),
+                        (struct view){(const uint8_t *)numbers, sizeof numbers});
+    reader = reader_of(digest_view(&digest));
+    return era_floor(era_of(stream->generation)) + reader_u64(&reader) % ERA_SPAN;
+}
+
 static enum status copy_receive(struct channel *channel)
 {
     const struct disk_stream *stream = channel->stream;
@@ -334,7 +354,7 @@ static enum status copy_receive(struct channel *channel)
     const struct storage_moves *moves = disk_driver(place)->moves;
 
     TRY(disk_discard_incoming(place, channel->refusal));
-    TRY(moves->mark(&incoming, stream->generation, channel->refusal));
+    TRY(moves->mark(&incoming, arrival_mark(stream), channel->refusal));
     TRY(key_agree(channel, POLLIN));
     for (unsigned i = 0; i <= stream->order.snapshot_count; i++) {
         TRY(archive_receive(channel, &incoming, number_at(stream, i)));
@@ -354,7 +374,7 @@ enum status disk_stream_receive(struct disk_stream *stream, struct refusal *ret_
     OWN(channel) struct channel channel = channel_of(stream, ret_refusal);
     const struct disk_place *place = &stream->place;
     enum status status =
-        disk_driver(place)->moves->find_mark(place, stream->generation, ret_refusal);
+        disk_driver(place)->moves->find_mark(place, arrival_mark(stream), ret_refusal);
 
     if (status == STATUS_NOT_FOUND) {
         status = copy_receive(&channel);

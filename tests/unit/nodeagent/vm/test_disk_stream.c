@@ -98,3 +98,12 @@ TEST(a_late_attempt_does_not_replace_the_copy_that_has_arrived)
     assert_ok(receive(recorded_size));
     assert_true(holds("grep -q written $id/0.log"));
 }
+
+TEST(a_forgotten_move_with_the_same_generation_does_not_count_as_the_arrival)
+{
+    assert_ok(receive(recorded_size));
+    assert_true(holds("echo forgotten >$id/0.log"));
+    stream.order.state.writer++;
+    assert_ok(receive(recorded_size));
+    assert_true(holds("diff -r -x 'moved.*' sent $id && grep -q forgotten set-aside/$id/0.log"));
+}
