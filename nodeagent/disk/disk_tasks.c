@@ -143,6 +143,7 @@ static enum status pool_move_work(struct disk_job *job)
         return refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE,
                       "its node has a shared directory, and no Ceph pool");
     }
+    TRY(disk_check_import(shared, &task->place, &task->order, task->grounds.era, &job->refusal));
     return shared->driver->import(shared, &task->place, &task->order, task->number, &job->copying,
                                   &job->refusal);
 }

@@ -1,5 +1,6 @@
 #include "nodeagent/storage/disk_disposal.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
@@ -105,6 +106,24 @@ enum status disk_make_way(const struct disk_place *place, struct refusal *ret_re
     TRY(disk_driver(place)->survey(place, &files, ret_refusal));
     return files.has_data ? set_aside(place, ret_refusal)
                           : disk_driver(place)->erase(place, ret_refusal);
+}
+
+enum status disk_check_import(const struct storage *pool, const struct disk_place *local,
+                              const struct disk_order *recorded, uint64_t era,
+                              struct refusal *ret_refusal)
+{
+    const struct disk_place place = {.storage = pool, .disk = local->disk};
+    struct stored_survey own, pooled;
+
+    TRY(disk_driver(local)->survey(local, &own, ret_refusal));
+    TRY(pool->driver->survey(&place, &pooled, ret_refusal));
+    /* What a recovery has forgotten is of an earlier era, and is set aside. */
+    if (pooled.writer > max_u64(own.writer, recorded->state.writer) &&
+        era_of(pooled.writer) >= era) {
+        return refuse(ret_refusal, REFUSAL_DISK_NEWER,
+                      "the pool has a newer copy of its disk: see `tccpctl vm disk copies`");
+    }
+    return STATUS_OK;
 }
 
 enum status disk_discard_incoming(const struct disk_place *place, struct refusal *ret_refusal)
