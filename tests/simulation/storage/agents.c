@@ -155,7 +155,7 @@ static void on_tick(void *argument)
         agent_start(agent);
     }
     if (agent->process && network_is_open(agent->node)) {
-        guests_write(agent);
+        guests_tick(agent);
     } else if (agent->process && network_may_open(agent->node)) {
         agent_connect(agent);
     }

@@ -168,6 +168,35 @@ enum status replaced_key_release_open_ticket(UNUSED const struct key_release *ke
     return STATUS_OK;
 }
 
+/* A hash stands in for each signature, which would take a fifth of the time. */
+static enum status hash_sign(UNUSED const void *key, struct view input, struct bytes *ret_signature)
+{
+    const struct digest digest = sha256(input);
+
+    return bytes_copy(digest_view(&digest), ret_signature);
+}
+
+REPLACE(keyring_signer);
+struct signer replaced_keyring_signer(UNUSED const struct keyring *keyring)
+{
+    return (struct signer){.sign = hash_sign};
+}
+
+REPLACE(document_signature_check);
+enum status replaced_document_signature_check(enum signed_kind kind, const struct scope *scope,
+                                              struct view document, struct view signature,
+                                              UNUSED const struct public_key *key,
+                                              struct refusal *refusal)
+{
+    OWN(bytes) struct bytes expected = {0};
+
+    TRY(document_signature_make(kind, scope, document, &(struct signer){.sign = hash_sign},
+                                &expected));
+    return view_equal(bytes_view(&expected), signature)
+               ? STATUS_OK
+               : refuse(refusal, REFUSAL_BAD_SIGNATURE, "the hash differs");
+}
+
 /* The message is the guest's record. */
 static void launch_confirm(const struct node *node, const struct vm_record *record)
 {
@@ -305,13 +334,18 @@ void coordinator_lose_history(enum history_loss loss)
 
 void coordinator_begin(void)
 {
+    const unsigned pool_percent = chance(25) ? 70 : 0;
+
     cluster = (struct cluster){0};
     fixture_start_guests(&core, NODE_COUNT);
     leader_start(&leader, &core, (struct leader_hooks){.propose = on_propose});
     leader.nodes = leader.reconciler->context->nodes = network_link();
     for (unsigned vm = 0; vm < VM_COUNT; vm++) {
-        struct command launch = fixture_lasting_launch(&core, vm, vm % NODE_COUNT);
+        const unsigned node = vm % NODE_COUNT;
+        struct command launch = fixture_lasting_launch(&core, vm, node);
 
+        /* A VM's disks lie in the pool if its node has one at the launch. */
+        fixture_must(&core, fixture_storage(&core, node, chance(pool_percent) ? POOL_NAME : "", 0));
         launch.launch_authorized.request = launch_request();
         launch.launch_authorized.stays_stopped = true;
         launch.launch_authorized.policy.may_restart = chance(50);

@@ -10,7 +10,10 @@
 #include "nodeagent/disk/disk_internal.h"
 #include "tests/simulation/storage/world.h"
 
+#include <stdio.h>
 #include <string.h>
+
+enum { PREPARE_MS = 60000 }; /* The launcher waits this long for the first grant. */
 
 struct guest_disk {
     unsigned number;
@@ -27,7 +30,7 @@ struct guest {
     bool exists, is_opening;
     struct vm_record record;
     struct disk_set *set;
-    uint64_t order_generation, grant_generation;
+    uint64_t ordered_ms, order_generation, grant_generation;
     unsigned disk_count;
     struct guest_disk disks[DISK_SLOT_COUNT];
     atomic_bool is_cancelled;
@@ -164,12 +167,15 @@ void guests_report_all(struct agent *agent)
 static void keys_write(const struct guest *guest, const struct guest_disk *disk,
                        struct disk_state written)
 {
-    const struct disk_keys keys = {.vm = guest->record.vm,
-                                   .disk = disk->place.disk,
-                                   .writer = written.writer,
-                                   .sequence = written.sequence,
-                                   .request = launch_request()};
+    struct disk_keys keys = {.vm = guest->record.vm,
+                             .disk = disk->place.disk,
+                             .writer = written.writer,
+                             .sequence = written.sequence,
+                             .request = launch_request()};
 
+    if (disk != guest->disks) {
+        (void)snprintf(keys.name, sizeof keys.name, "disk-%u", disk->number);
+    }
     disk_labels_store_keys(guest->agent->disks->labels, &disk->place, &keys);
 }
 
@@ -230,7 +236,7 @@ static enum status disk_open(struct guest *guest, struct guest_disk *disk)
     enum refusal_code verdict;
 
     if (disk->order.restore != 0) {
-        oracle_restoring(drive_of(guest, disk), disk->number);
+        oracle_restoring(drive_of(guest, disk), disk->number, disk->order.restore);
         TRY(driver->restore(&disk->place, disk->order.restore, &copying, &guest->refusal));
         tally(TALLY_RESTORE);
     }
@@ -313,6 +319,7 @@ static void guest_start(struct agent *agent, const struct start_order *order)
         (struct guest){.agent = agent,
                        .exists = true,
                        .is_opening = true,
+                       .ordered_ms = now_ms(),
                        .record = record_new(&order->vm, order->generation, agent->registration)};
     disk_add(guest, &order->vm, &order->boot);
     for (unsigned i = 0; i < order->data.count; i++) {
@@ -413,11 +420,14 @@ static void disk_write(const struct guest *guest, struct guest_disk *disk)
     }
 }
 
-void guests_write(struct agent *agent)
+void guests_tick(struct agent *agent)
 {
     for (unsigned vm = 0; vm < VM_COUNT; vm++) {
         struct guest *guest = &guests[agent->node][vm];
 
+        if (guest->exists && !guest->record.is_whole && now_ms() > guest->ordered_ms + PREPARE_MS) {
+            guest_end(guest, RECORD_FAILED, "no grant has come");
+        }
         if (!guest->exists || guest->record.state != RECORD_RUNNING) {
             continue;
         }

@@ -1,9 +1,8 @@
 /*
  * The nodes' connections to the leader, and the sockets over which they move disks.
  *
- * A connection keeps the order of its messages, as TLS does. A message to a node can be lost by
- * itself, as when the leader's queue is full. A message to the leader is lost only together with
- * its connection, because agents rely on that.
+ * A connection keeps the order of its messages, as TLS does, and loses them only when it breaks.
+ * Both ends rely on that.
  */
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
@@ -78,11 +77,11 @@ static void message_arrive(void *argument)
     if (message->connection != network.links[message->node].connection) {
         return;
     }
-    if (message->direction == TO_NODE) {
-        agent_receive(message->node, message->kind, payload);
-    } else if (chance(network.loss_percent) && chance(25)) {
+    if (chance(network.loss_percent) && chance(25)) {
         trace("node %u loses its connection", message->node);
         network_break(message->node, 0);
+    } else if (message->direction == TO_NODE) {
+        agent_receive(message->node, message->kind, payload);
     } else {
         coordinator_receive(message->node, message->kind, payload);
     }
@@ -143,9 +142,6 @@ static enum status link_send(UNUSED void *argument, uint64_t registration,
 
     if (node == NODE_COUNT) {
         return STATUS_NOT_FOUND;
-    }
-    if (chance(network.loss_percent)) {
-        return STATUS_BUSY;
     }
     message_send(node, TO_NODE, kind, payload);
     return STATUS_OK;

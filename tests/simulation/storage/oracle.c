@@ -9,8 +9,8 @@
  * - Then the state describes the drives, and nothing else is left on them. After a rollback or a
  *   recovery this no longer holds, and the next start has to find out.
  *
- * A rollback has two known effects that are not counted (docs/operate/storage.md): the snapshots
- * that it forgets are lost, and if nobody suspects it, their files can pass for a later snapshot.
+ * What docs/operate/storage.md lists as the effects of a rollback is not counted: forgotten
+ * snapshots are lost, or pass for later ones, and so is a copy that a start has passed over.
  */
 #include "lib/base/message.h"
 #include "lib/protocol/disk/backup_layout.h"
@@ -23,7 +23,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { VERSION_COUNT_MAX = 8192, SNAPSHOT_COUNT_MAX = 1024 };
+enum { VERSION_COUNT_MAX = 8192, SNAPSHOT_COUNT_MAX = 1024, BACKUP_COUNT_MAX = 256 };
 
 /* Version 0 is the empty disk. */
 struct version {
@@ -39,20 +39,31 @@ struct taken_snapshot {
     bool is_needed, is_listed;
 };
 
+struct made_backup {
+    uint64_t time_s;
+    unsigned vm;
+    bool is_needed, is_listed;
+    struct object_path directory;
+};
+
 static struct oracle {
     uint64_t version_count;
-    unsigned snapshot_count;
+    unsigned snapshot_count, backup_count;
     struct disk_history {
         bool is_doubted;     /* The state may have forgotten what happened to it. */
         bool is_rolled_back; /* Likewise, and nothing looks for it as after a recovery. */
         bool is_kept;        /* It is deleted, but can still be rescued. */
-        bool may_be_overwritten;
+        bool may_be_overwritten, was_restored;
+        /* While a restore is unfinished, one of these two versions has to exist. */
+        uint64_t restored, overwritten;
+        uint64_t repeated_snapshot; /* It was being taken in the state that has come back. */
     } disks[DISK_COUNT];
     bool has_lost_history, may_reuse_numbers, was_full[DRIVE_COUNT];
 } oracle;
 
 static struct version versions[VERSION_COUNT_MAX];
 static struct taken_snapshot snapshots[SNAPSHOT_COUNT_MAX];
+static struct made_backup backups[BACKUP_COUNT_MAX];
 
 void oracle_begin(void)
 {
@@ -131,11 +142,39 @@ static bool is_found(const struct found_files *found, size_t count, unsigned dis
     return version == 0;
 }
 
+static const struct stamp *backup_object(const struct made_backup *backup, const char *name)
+{
+    char path[2 * sizeof(struct object_path)];
+
+    (void)snprintf(path, sizeof path, "%s/%s", backup->directory.text, name);
+    return bucket_find(path);
+}
+
+static void backup_exists_check(const struct made_backup *backup)
+{
+    char name[sizeof(struct backup_name) + sizeof BACKUP_MANIFEST_FILE];
+
+    (void)snprintf(name, sizeof name, "%s/" BACKUP_MANIFEST_FILE,
+                   backup_name_of(backup->time_s).text);
+    if (backup->is_needed && !backup_object(backup, name)) {
+        violation("a backup of VM %u is lost", backup->vm);
+    }
+}
+
 void oracle_check_data(void)
 {
     size_t count;
     const struct found_files *found = drives_search(&count);
 
+    for (unsigned i = 0; i < oracle.backup_count; i++) {
+        backup_exists_check(&backups[i]);
+    }
+    for (unsigned i = 0; i < DISK_COUNT; i++) {
+        if (!is_found(found, count, i, oracle.disks[i].restored) &&
+            !is_found(found, count, i, oracle.disks[i].overwritten)) {
+            violation("an interrupted restore has left nothing of disk %u", i);
+        }
+    }
     for (uint64_t i = 1; i < oracle.version_count; i++) {
         if (versions[i].is_needed && !is_found(found, count, versions[i].disk, i)) {
             violation("version %" PRIu64 " of disk %u is lost", i, versions[i].disk);
@@ -158,6 +197,7 @@ static void disk_give_up(unsigned disk)
         snapshots[i].is_needed &= snapshots[i].disk != disk;
     }
     oracle.disks[disk].is_kept = false;
+    oracle.disks[disk].restored = 0;
 }
 
 static unsigned home_of(const struct disk *disk)
@@ -194,25 +234,35 @@ static void deletion_note(const struct disk *disk)
 }
 
 /* A rollback repeats a restore that was pending, and the owner sees it listed as that. */
-void oracle_restoring(unsigned drive, unsigned disk)
+void oracle_restoring(unsigned drive, unsigned disk, uint64_t snapshot)
 {
+    struct disk_history *history = &oracle.disks[disk];
     struct stamp stamp;
 
-    if (!oracle.disks[disk].may_be_overwritten && !oracle.disks[disk].is_rolled_back) {
+    if (!history->may_be_overwritten && !history->is_rolled_back) {
         violation("a restore that nobody has asked for overwrites disk %u", disk);
     }
-    if (drive_read(drive, disk, 0, &stamp)) {
+    history->was_restored = true;
+    if (drive_read(drive, disk, 0, &stamp) && stamp.version != 0) {
         versions[stamp.version].is_needed = false;
+        history->overwritten = stamp.version;
+    }
+    if (!oracle.has_lost_history && drive_read(drive, disk, snapshot, &stamp)) {
+        history->restored = stamp.version;
     }
 }
 
 void oracle_opened(unsigned disk, struct stamp stamp)
 {
-    struct disk_history *history = &oracle.disks[disk];
+    const struct disk_history *history = &oracle.disks[disk];
 
-    for (uint64_t i = 1; stamp.version == 0 && i < oracle.version_count; i++) {
-        if (versions[i].disk == disk && versions[i].is_needed && !history->is_rolled_back &&
-            !history->may_be_overwritten) {
+    for (uint64_t i = 1; i < oracle.version_count; i++) {
+        if (versions[i].disk != disk || !versions[i].is_needed) {
+            continue;
+        }
+        if (history->is_rolled_back) {
+            versions[i].is_needed = version_continues(stamp.version, i);
+        } else if (stamp.version == 0) {
             violation("disk %u starts blank, although it has version %" PRIu64, disk, i);
         }
     }
@@ -232,13 +282,30 @@ static const struct vm_snapshot *recorded_snapshot(unsigned disk, uint64_t numbe
     return NULL;
 }
 
+static bool backup_is_listed(const struct made_backup *backup)
+{
+    const struct vm_backups *listed = &recorded_disk(backup->vm)->vm->backups;
+
+    for (unsigned i = 0; i < listed->kept_count; i++) {
+        if (listed->kept[i].time_s == backup->time_s) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void oracle_history_lost(enum history_loss loss)
 {
     trace("the state goes back, by %s", loss == LOSS_RECOVERY ? "a recovery" : "a rollback");
     oracle.has_lost_history = true;
     oracle.may_reuse_numbers |= loss == LOSS_UNNOTICED_ROLLBACK;
     for (unsigned i = 0; i < DISK_COUNT; i++) {
+        const struct vm_snapshot *wanted =
+            recorded_disk(i) ? snapshot_wanted(recorded_disk(i)) : NULL;
+
+        oracle.disks[i].repeated_snapshot = wanted ? wanted->number : 0;
         oracle.disks[i].is_doubted = true;
+        oracle.disks[i].restored = 0;
         oracle.disks[i].is_rolled_back |= loss != LOSS_RECOVERY;
         if (oracle.disks[i].is_kept || (recorded_disk(i) && disk_is_deleted(recorded_disk(i)))) {
             disk_give_up(i);
@@ -249,6 +316,10 @@ void oracle_history_lost(enum history_loss loss)
 
         at->is_listed = recorded_snapshot(at->disk, at->number) != NULL;
         at->is_needed &= at->is_listed || loss == LOSS_RECOVERY;
+    }
+    for (struct made_backup *at = backups; at < backups + oracle.backup_count; at++) {
+        at->is_listed = backup_is_listed(at);
+        at->is_needed &= at->is_listed || loss != LOSS_UNNOTICED_ROLLBACK;
     }
 }
 
@@ -265,9 +336,15 @@ static const struct taken_snapshot *taken_snapshot(unsigned disk, uint64_t numbe
     return NULL;
 }
 
-/* A snapshot that leaves the state by a command was deleted. */
-static void snapshots_follow(void)
+/* A backup or a snapshot that leaves the state by a command has expired, or was deleted. */
+static void lists_follow(void)
 {
+    for (struct made_backup *at = backups; at < backups + oracle.backup_count; at++) {
+        const bool was_listed = at->is_listed;
+
+        at->is_listed = backup_is_listed(at);
+        at->is_needed &= at->is_listed || !was_listed;
+    }
     for (struct taken_snapshot *at = snapshots; at < snapshots + oracle.snapshot_count; at++) {
         const bool is_listed = at->is_needed && recorded_snapshot(at->disk, at->number);
 
@@ -289,7 +366,7 @@ static void snapshot_check(const struct disk *disk, uint64_t number)
     } else if (!oracle.disks[index].is_doubted && stamp_judge(stamp, claimed) != REFUSAL_NONE) {
         violation("snapshot %" PRIu64 " of disk %u is ready, but would not open", number, index);
     } else if (!oracle.may_reuse_numbers && vm_has_ended(disk->vm) &&
-               stamp_judge(stamp, claimed) != REFUSAL_NONE &&
+               number != oracle.disks[index].repeated_snapshot &&
                drive_read(home_of(disk), index, 0, &own) && own.version != stamp.version) {
         violation("snapshot %" PRIu64 " is not a copy of disk %u", number, index);
     }
@@ -322,30 +399,21 @@ static void place_check(const struct disk *disk, const char *when)
     }
 }
 
-static const struct stamp *backup_object(const struct vm *vm, const char *name)
-{
-    char path[2 * sizeof(struct object_path)];
-
-    (void)snprintf(path, sizeof path, "%s/%s", backup_orders_directory(vm).text, name);
-    return bucket_find(path);
-}
-
 /* The manifest names the state of each disk's latest snapshot, and a restore insists on it. */
 static void backup_check(const struct vm *vm, const struct command *command)
 {
     const uint64_t time_s = command->backup.time_s;
-    char manifest[sizeof(struct backup_name) + sizeof BACKUP_MANIFEST_FILE];
+    struct made_backup *backup = &backups[oracle.backup_count++];
 
-    (void)snprintf(manifest, sizeof manifest, "%s/" BACKUP_MANIFEST_FILE,
-                   backup_name_of(time_s).text);
-    if (!backup_object(vm, manifest)) {
-        violation("the backup of VM %u has no manifest", disk_number(&vm->id));
-    }
+    ASSERT(oracle.backup_count <= BACKUP_COUNT_MAX);
+    *backup =
+        (struct made_backup){time_s, disk_number(&vm->id), true, true, backup_orders_directory(vm)};
+    backup_exists_check(backup);
     for (unsigned i = 0; i < command->backup.base_count; i++) {
         const struct backup_base *base = &command->backup.bases[i];
         const unsigned disk = disk_number(&base->disk);
         const struct stamp *stamp =
-            backup_object(vm, backup_archive_name(time_s, &base->disk).text);
+            backup_object(backup, backup_archive_name(time_s, &base->disk).text);
         bool opens = stamp && oracle.disks[disk].is_doubted;
 
         for (unsigned k = 0; stamp && k < oracle.snapshot_count; k++) {
@@ -385,6 +453,7 @@ static void opening_note(const struct vm *vm)
         struct disk_history *history = &oracle.disks[disk_number(&vm->disks[i]->id)];
 
         history->may_be_overwritten = false;
+        history->restored = history->overwritten = 0;
     }
 }
 
@@ -415,6 +484,9 @@ static void job_check(const struct command *command, const struct disk *disk)
         deletion_note(disk);
     } else if (kind == COMMAND_SNAPSHOT_RESTORED) {
         oracle.disks[disk_number(&disk->id)].may_be_overwritten = true;
+        oracle.disks[disk_number(&disk->id)].restored = 0;
+    } else if (kind == COMMAND_DISK_ACCEPTED) {
+        oracle.disks[disk_number(&disk->id)].restored = 0;
     } else if (kind == COMMAND_DISKS_OPENED) {
         opening_note(disk->vm);
     }
@@ -437,7 +509,7 @@ void oracle_committed(const struct command *command)
     } else {
         trace("%s", command_kind_name(command->kind));
     }
-    snapshots_follow();
+    lists_follow();
 }
 
 /* --- what is listed is true --- */
@@ -454,9 +526,6 @@ void oracle_listed(const Tccp__DiskCopiesReply *reply, bool is_final)
     const struct found_files *found = is_final ? drives_search(&count) : NULL;
 
     tally(TALLY_LISTING);
-    if (is_final && reply->is_incomplete) {
-        violation("the listing is incomplete, although all nodes are there");
-    }
     for (size_t i = 0; is_final && i < reply->n_copies; i++) {
         struct stored_copy copy;
 
@@ -528,18 +597,26 @@ const char *oracle_unfinished_job(void)
 }
 
 /* A move into the pool leaves the local files for the owner to discard, and an abandoned one leaves
- * its copy in the pool. */
+ * its copy in the pool. There, a slow node can also finish a snapshot after another node has
+ * collected the garbage, and then it stays until the next collection. */
 static bool is_garbage(const struct found_files *files)
 {
     const struct disk *disk = recorded_disk(files->disk);
 
+    /* A stale copy is set aside if a failed restore has left nothing to list, or if a stalled
+     * thread has written its file `keys` only after the move. */
+    if (files->area == COPY_AREA_SET_ASIDE && files->drive != POOL &&
+        (oracle.disks[files->disk].was_restored || scheduler_has_stalled())) {
+        return false;
+    }
     if (files->area == COPY_AREA_DELETED || (files->drive == POOL) != !disk_is_local(disk)) {
         return false;
     }
     /* The snapshots of a detached disk are collected when it is attached again. */
     return files->area == COPY_AREA_SET_ASIDE || disk_is_deleted(disk) ||
            files->drive != home_of(disk) ||
-           (disk->vm && files->snapshot != 0 && !recorded_snapshot(files->disk, files->snapshot));
+           (disk->vm && files->drive != POOL && files->snapshot != 0 &&
+            !recorded_snapshot(files->disk, files->snapshot));
 }
 
 void oracle_check_rest(void)

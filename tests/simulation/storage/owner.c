@@ -429,7 +429,8 @@ static void on_listed(UNUSED const Tccp__AdminRequest *request, const Tccp__Admi
     const Tccp__DiskCopiesReply *reply = has_failed(response) ? NULL : response->disk_copies;
     Tccp__DiskCopyRead read = TCCP__DISK_COPY_READ__INIT;
 
-    if (!reply || reply->is_pending) {
+    /* A directory that was slow rests for a while, and counts as unavailable meanwhile. */
+    if (!reply || reply->is_pending || (reply->is_incomplete && owner.listing.is_final)) {
         return;
     }
     owner.listing.is_wanted = false;
@@ -471,7 +472,7 @@ static const struct action {
     unsigned weight, percent_of_seeds;
 } actions[] = {
     {is_at_rest, vm_start_ask, 10, 100},          {is_in_use, vm_stop_ask, 14, 100},
-    {is_stopped_vm, vm_delete_ask, 1, 25},        {is_stopped_vm, disk_add, 1, 50},
+    {is_stopped_vm, vm_delete_ask, 2, 25},        {is_stopped_vm, disk_add, 1, 50},
     {can_be_detached, disk_detach_ask, 10, 70},   {is_detached, disk_move_ask, 14, 100},
     {is_detached, disk_remove_ask, 2, 40},        {was_refused, disk_accept_ask, 10, 70},
     {is_attached, snapshot_create_ask, 10, 60},   {has_snapshots, snapshot_delete_ask, 5, 70},

@@ -56,6 +56,7 @@ struct job {
 static struct scheduler {
     uint64_t random, now_ms;
     unsigned stall_percent;
+    bool has_stalled;
     struct event *events; /* The earliest comes first. */
     struct allocation *allocations;
     struct worker *workers;
@@ -110,6 +111,12 @@ unsigned draw_delay(void)
 void scheduler_set_stalls(unsigned percent)
 {
     scheduler.stall_percent = percent;
+    scheduler.has_stalled |= percent > 0;
+}
+
+bool scheduler_has_stalled(void)
+{
+    return scheduler.has_stalled;
 }
 
 REPLACE(entropy_fill);

@@ -36,6 +36,7 @@ unsigned draw_weighted(const unsigned *weights, unsigned count);
 unsigned draw_delay(void);
 /* That many in a hundred delays take seconds. */
 void scheduler_set_stalls(unsigned percent);
+bool scheduler_has_stalled(void);
 
 uint64_t now_ms(void);
 uint64_t now_s(void);

@@ -101,7 +101,7 @@ struct start_order {
 /* --- network.c --- */
 
 void network_begin(void);
-/* That many in a hundred messages are lost, and as many are repeated. */
+/* That many in a hundred messages are repeated, and a quarter as many break their connection. */
 void network_set_losses(unsigned percent);
 void network_open(unsigned node, uint64_t registration);
 /* Loses the messages under way. The node cannot connect again for that long. */
@@ -141,7 +141,7 @@ bool guests_command(struct agent *agent, const struct digest *vm, const Tccp__Vm
 /* Returns NULL if the node has no record of the VM. */
 const struct vm_record *guests_record(const struct agent *agent, const struct digest *vm);
 void guests_destroy(struct agent *agent, const struct digest *vm);
-void guests_write(struct agent *agent);
+void guests_tick(struct agent *agent);
 void guests_adopt(struct agent *agent);
 void guests_abandon(struct agent *agent, bool loses_power);
 void guests_registered(struct agent *agent);
@@ -209,7 +209,7 @@ void oracle_committed(const struct command *command);
 void oracle_history_lost(enum history_loss loss);
 void oracle_drive_filled(unsigned drive);
 /* A restore is about to overwrite these files. */
-void oracle_restoring(unsigned drive, unsigned disk);
+void oracle_restoring(unsigned drive, unsigned disk, uint64_t snapshot);
 void oracle_opened(unsigned disk, struct stamp stamp);
 /* `stamp` is NULL if the export is not where the coordinator says. */
 void oracle_exported(unsigned disk, uint64_t snapshot, const struct stamp *stamp);
