@@ -237,14 +237,6 @@ void disk_transfers_command(struct disk_transfers *transfers, const struct diges
     }
 }
 
-bool disk_transfers_cancel(struct disk_transfers *transfers, const struct digest *disk)
-{
-    struct disk_jobs *jobs = disk_service_jobs(transfers->config.disks);
-
-    return !disk_jobs_find(jobs, disk, DISK_JOB_TRANSFER) ||
-           disk_jobs_make_way(jobs, disk, DISK_JOB_ERASE);
-}
-
 struct disk_transfers *disk_transfers_new(const struct disk_transfers_config *config)
 {
     struct disk_transfers *transfers = malloc(sizeof *transfers);

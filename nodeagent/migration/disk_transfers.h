@@ -17,7 +17,6 @@ struct disk_transfers;
 
 /* What it points to outlives the transfers. */
 struct disk_transfers_config {
-    struct uv_loop_s *loop;
     const struct uplink *uplink;
     struct disk_service *disks;
     const struct storage *storage; /* of local disks */
@@ -32,7 +31,5 @@ void disk_transfers_free(struct disk_transfers *transfers);
 /* Handles VM_ACTION_TRANSFER. */
 void disk_transfers_command(struct disk_transfers *transfers, const struct digest *disk,
                             const Tccp__VmCommand *command);
-/* Cancels the disk's attempt. Returns false while its thread still uses the files. */
-bool disk_transfers_cancel(struct disk_transfers *transfers, const struct digest *disk);
 
 #endif

@@ -218,10 +218,6 @@ static void command_take(struct vms *vms, const struct digest *vm, const Tccp__V
         disk_transfers_command(vms->transfers, vm, command);
         break;
     case TCCP__VM_ACTION__VM_ACTION_ERASE:
-        if (disk_transfers_cancel(vms->transfers, vm)) {
-            disks_do(vms, vm, command);
-        }
-        break;
     case TCCP__VM_ACTION__VM_ACTION_SNAPSHOT:
     case TCCP__VM_ACTION__VM_ACTION_TIDY:
     case TCCP__VM_ACTION__VM_ACTION_EXPORT:
@@ -727,8 +723,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
     TRY(disks_open(vms));
     TRY(port_open(vms, ret_error));
     vms->transfers = disk_transfers_new(&(struct disk_transfers_config){
-        config->loop, &vms->uplink, vms->disks, config->local_storage, vms->port,
-        config->migration_address});
+        &vms->uplink, vms->disks, config->local_storage, vms->port, config->migration_address});
     TRY(launcher_open(vms, ret_error));
     if (config->launcher_fd >= 0 && config->must_keep_memory && !host_memory_stays_here(why)) {
         /* For the operator, before a customer hears of it. */

@@ -97,9 +97,9 @@ static void agent_start(struct agent *agent)
         violation("node %u cannot open its disk service", agent->node);
     }
     /* network.c replaces all that would look into the port. */
-    agent->transfers = disk_transfers_new(&(struct disk_transfers_config){
-        config.loop, &agent->uplink, agent->disks, config.local_storage,
-        (struct migration_port *)agent, "port"});
+    agent->transfers = disk_transfers_new(
+        &(struct disk_transfers_config){&agent->uplink, agent->disks, config.local_storage,
+                                        (struct migration_port *)agent, "port"});
     guests_adopt(agent);
 }
 
@@ -189,9 +189,7 @@ static void command_handle(struct agent *agent, struct view payload)
           (unsigned long long)command->number);
     if (command->action == ACTION(TRANSFER)) {
         disk_transfers_command(agent->transfers, &id, command);
-    } else if (guests_command(agent, &id, command) ||
-               (command->action == ACTION(ERASE) &&
-                !disk_transfers_cancel(agent->transfers, &id))) {
+    } else if (guests_command(agent, &id, command)) {
         return;
     } else if (disk_service_command(agent->disks, &id, guests_record(agent, &id), command)) {
         guests_destroy(agent, &id);
