@@ -232,6 +232,9 @@ static void fail(struct attached_disk *disk, const char *why)
 
 static void fail_with(struct attached_disk *disk, enum status status, const struct refusal *refusal)
 {
+    if (!disk->set->record->is_whole) {
+        disk_set_blame(disk->set, &disk->id, status, refusal);
+    }
     fail(disk, failure_words(status, refusal).text);
 }
 

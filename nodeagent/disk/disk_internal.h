@@ -111,6 +111,10 @@ struct disk_set {
         struct disk_state state;
     } detached[DISK_SLOT_COUNT];
 
+    /* The disk whose refusal has ended the VM. The code is REFUSAL_NONE if there is none. */
+    struct digest refused_disk;
+    enum refusal_code refusal;
+
     disk_on_released on_released;
     void *released_argument;
 };

@@ -136,11 +136,22 @@ void disk_emit_failure(const struct attached_disk *disk, enum disk_event event, 
     config->on_event(config->argument, event, length < 0 ? why : detail);
 }
 
+void disk_set_blame(struct disk_set *set, const struct digest *disk, enum status status,
+                    const struct refusal *refusal)
+{
+    if (set && status == STATUS_REFUSED && refusal && set->record->state != RECORD_ENDING &&
+        set->record->state != RECORD_OVER) {
+        set->refused_disk = *disk;
+        set->refusal = refusal->code;
+    }
+}
+
 void disk_fail(struct attached_disk *disk, const struct disk_answer *answer)
 {
     if (answer->status == STATUS_REFUSED) {
         disk->found = answer->state;
     }
+    disk_set_blame(disk->set, &disk->id, answer->status, answer->refusal);
     disk_emit_failure(disk, DISK_EVENT_FAILED, failure_words(answer->status, answer->refusal).text);
 }
 
@@ -416,6 +427,10 @@ void disk_set_add_states(const struct disk_set *set, uint64_t generation, Tccp__
     const bool has_failed =
         report->event == TCCP__VM_EVENT__VM_EVENT_FAILED && generation == set->record->generation;
 
+    if (set->refusal != REFUSAL_NONE && generation == set->record->generation) {
+        report->refused_disk = protobuf_data(digest_view(&set->refused_disk));
+        report->disk_refusal = protobuf_string(refusal_name(set->refusal));
+    }
     room->data.count = 0;
     for (const struct attached_disk *disk = &set->boot; disk; disk = disk->next) {
         const struct disk_state *state = state_for(disk, report->event);

@@ -114,6 +114,9 @@ struct disk_states_room {
     struct second_disk_states data;
     struct second_disk_states_message data_message;
 };
+/* Records that this disk's failure is about to end the VM. The set and the refusal may be NULL. */
+void disk_set_blame(struct disk_set *set, const struct digest *disk, enum status status,
+                    const struct refusal *refusal);
 /* Adds the disks' states that belong to the report's event. */
 void disk_set_add_states(const struct disk_set *set, uint64_t generation, Tccp__VmReport *report,
                          struct disk_states_room *room);

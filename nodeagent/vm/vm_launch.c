@@ -185,6 +185,12 @@ void entry_fail(struct vm_entry *entry, const char *what, enum status status,
     entry_end(entry, RECORD_FAILED, "%s: %s", what, failure_words(status, refusal).text);
 }
 
+void entry_fail_disk(struct vm_entry *entry, enum status status, const struct refusal *refusal)
+{
+    disk_set_blame(entry->disks, &entry->record.vm, status, refusal);
+    entry_fail(entry, "its disk", status, refusal);
+}
+
 /* QEMU is gone, and everything that it said has been read. */
 static void entry_ended_by_itself(struct vm_entry *entry)
 {
@@ -551,7 +557,7 @@ static void on_started(void *argument, const struct launcher_reply *reply)
     } else if (status != STATUS_OK) {
         entry_fail(entry, "its console or its disk", status, NULL);
     } else if ((status = disk_set_open(entry->disks, &entry->images)) != STATUS_OK) {
-        entry_fail(entry, "its disk", status, NULL);
+        entry_fail_disk(entry, status, NULL);
     } else {
         entry_try_attach(entry);
     }
@@ -630,12 +636,11 @@ static void done_fetch(void *argument, struct image_result *result)
     if (!entry_fetch_done(entry)) {
         return;
     }
-    if (result->status != STATUS_OK) {
-        const bool is_disk = result->status == STATUS_REFUSED &&
-                             (result->refusal.code == REFUSAL_DISK_MISSING ||
-                              result->refusal.code == REFUSAL_STORAGE_UNAVAILABLE);
-
-        entry_fail(entry, is_disk ? "its disk" : "image", result->status, &result->refusal);
+    if (result->status == STATUS_REFUSED && (result->refusal.code == REFUSAL_DISK_MISSING ||
+                                             result->refusal.code == REFUSAL_STORAGE_UNAVAILABLE)) {
+        entry_fail_disk(entry, result->status, &result->refusal);
+    } else if (result->status != STATUS_OK) {
+        entry_fail(entry, "image", result->status, &result->refusal);
     } else {
         entry_try_start(entry);
     }

@@ -116,8 +116,8 @@ static void fail_in_store(struct suspender *suspender, enum status status,
 
     if (suspender->task != SUSPENDER_SAVES &&
         (status == STATUS_REFUSED || status == STATUS_UNTRUSTED)) {
-        entry_fail(suspender->entry, "its disk", STATUS_REFUSED,
-                   status == STATUS_REFUSED ? refusal : &changed);
+        entry_fail_disk(suspender->entry, STATUS_REFUSED,
+                        status == STATUS_REFUSED ? refusal : &changed);
     } else if (status == STATUS_NOT_FOUND) {
         fail(suspender,
              "its disk holds none that fits this machine, this CPU and these data disks");
@@ -450,7 +450,7 @@ static void on_searched(void *argument, const struct disk_answer *answer)
         task_end(suspender);
         vms_tell_opened(suspender->entry);
     } else {
-        entry_fail(suspender->entry, "its disk", answer->status, answer->refusal);
+        entry_fail_disk(suspender->entry, answer->status, answer->refusal);
     }
 }
 

@@ -257,6 +257,8 @@ void entry_end(struct vm_entry *entry, enum record_outcome outcome, const char *
 /* Ends it as failed: "WHAT: why". */
 void entry_fail(struct vm_entry *entry, const char *what, enum status status,
                 const struct refusal *refusal);
+/* The same for a failure of its boot disk. */
+void entry_fail_disk(struct vm_entry *entry, enum status status, const struct refusal *refusal);
 /* The launcher says that its QEMU has ended. */
 void entry_gone(struct vm_entry *entry, const struct launcher_notice *notice);
 /* At once, without a word to anybody: the agent ends, or the entry is over. */

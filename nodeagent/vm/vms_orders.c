@@ -174,7 +174,7 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     }
     status = disks_order(entry, order, secret->key, &refusal);
     if (status != STATUS_OK) {
-        entry_fail(entry, "its disk", status, &refusal);
+        entry_fail_disk(entry, status, &refusal);
         return;
     }
     status = entry_rescue_ordered(entry, order, secret->key, &refusal);

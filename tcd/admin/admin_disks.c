@@ -32,25 +32,29 @@ enum disk_condition {
     CONDITION_NODE_GONE,
 };
 
-/* By the words with which a node ends a start: "its disk: disk-older: ...", "its disk data: ...".
- * For people only: what may be accepted does not rest on them. */
+/* Agents up to 0.4 name the refusal only in a sentence, such as "its disk data: disk-older: ...".
+ * Below LEVEL_DISK_REFUSALS, the state records nothing else for any agent. */
+static bool detail_names_refusal(const struct disk *disk, enum refusal_code code)
+{
+    char words[sizeof disk->vm->detail];
+
+    (void)snprintf(words, sizeof words, "its disk%s%s: %s", disk->name.text[0] ? " " : "",
+                   disk->name.text, refusal_name(code));
+    return view_begins_with(view_string(disk->vm->detail), words);
+}
+
+/* This is only for people. What an owner may accept does not depend on it. */
 static enum refusal_code refusal_of(const struct disk *disk)
 {
     static const enum refusal_code codes[] = {REFUSAL_DISK_OLDER, REFUSAL_DISK_NEWER,
                                               REFUSAL_DISK_CHANGED, REFUSAL_DISK_MISSING};
-    const char *detail = disk->vm ? disk->vm->detail : "";
-    char prefix[sizeof "its disk : " + NAME_LENGTH_MAX];
 
-    if (*detail == '\0') {
-        return REFUSAL_NONE;
-    }
-    (void)snprintf(prefix, sizeof prefix, "its disk%s%s: ", disk->name.text[0] ? " " : "",
-                   disk->name.text);
-    if (strncmp(detail, prefix, strlen(prefix)) != 0) {
-        return REFUSAL_NONE;
-    }
-    for (size_t i = 0; i < ARRAY_SIZE(codes); i++) {
-        if (view_begins_with(view_string(detail + strlen(prefix)), refusal_name(codes[i]))) {
+    for (size_t i = 0; disk->vm && disk->vm->detail[0] && i < ARRAY_SIZE(codes); i++) {
+        const struct disk_refusal *refused = &disk->vm->refused;
+
+        if (refused->name[0] ? digest_equal(&refused->disk, &disk->id) &&
+                                   strcmp(refused->name, refusal_name(codes[i])) == 0
+                             : detail_names_refusal(disk, codes[i])) {
             return codes[i];
         }
     }

@@ -128,8 +128,7 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     vm->destination_nonce = command->vm.destination_nonce;
     vm->lifetime_ms = command->vm.lifetime_ms;
     /* Why it moves where nobody asked for it, for as long as nothing else is to be said of it. */
-    state_text(vm->detail, sizeof vm->detail,
-               digest_is_zero(&command->actor) ? command->vm.detail : "");
+    vm_explain(vm, digest_is_zero(&command->actor) ? command->vm.detail : "");
     /* The destination gets the key: this is a release, whatever comes of the migration. */
     vm->release_count++;
     registry->made_id = vm->migration;
@@ -236,7 +235,7 @@ enum refusal_code migration_finish(struct registry *registry, const struct comma
 static void abort_now(struct registry *registry, struct vm *vm, const char *reason)
 {
     migration_close(registry, vm, false);
-    state_text(vm->detail, sizeof vm->detail, reason);
+    vm_explain(vm, reason);
     vm->peer_complete = vm->reported[SIDE_DESTINATION];
     disk_migration_aborted(vm);
     vm->generation++;

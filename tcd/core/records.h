@@ -514,7 +514,8 @@ struct vm {
     struct digest measurement, proof;
     uint64_t changed_at_s;
     bool lost_with_node; /* in VM_LOST: it ran until it crashed or its node was lost */
-    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+    char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* Set it with vm_explain(). */
+    struct disk_refusal refused;
 
     /* the migration that is open in VM_MIGRATING; session and configuration stay afterwards */
     uint64_t migration;

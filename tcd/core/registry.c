@@ -71,6 +71,12 @@ void state_text(char *destination, size_t size, const char *text)
     memcpy(destination, text, length < size ? length : size - 1);
 }
 
+void vm_explain(struct vm *vm, const char *detail)
+{
+    state_text(vm->detail, sizeof vm->detail, detail);
+    vm->refused = (struct disk_refusal){0};
+}
+
 bool state_name(const char *text, struct core_name *ret_name)
 {
     size_t length = strlen(text);

@@ -109,6 +109,8 @@ struct bytes state_copy(struct view source);
 
 /* Copies as much of the text as fits, with zeros after it. */
 void state_text(char *destination, size_t size, const char *text);
+/* Replaces the VM's detail, and forgets the refusal that the former one was about. */
+void vm_explain(struct vm *vm, const char *detail);
 
 /* A padded key of the tables by name; false when the name is too long to be one. */
 bool state_name(const char *text, struct core_name *ret_name);

@@ -70,7 +70,7 @@ static void handle_end(struct reconciler *reconciler, const struct vm *vm, const
         command.vm.last_words = protobuf_view(report->last_words);
     }
     if (is_credible(vm, node)) {
-        disk_reports_ended(vm, report, &command);
+        disk_reports_ended(context_registry(reconciler->context), vm, report, &command);
         command.vm.saved_generation = suspension_is_supported(vm) ? report->saved_generation : 0;
         if (command.vm.cause == STOP_FAILED &&
             suspension_may_be_found(vm, report->saved_generation)) {

@@ -216,8 +216,7 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
     if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
         vm_set_state(registry, vm, VM_RESUMING);
         vm->changed_at_s = registry->time_s;
-        state_text(vm->detail, sizeof vm->detail,
-                   "the coordinator was recovered, and waits for all nodes to say where it is");
+        vm_explain(vm, "the coordinator was recovered, and waits for all nodes to say where it is");
     }
     digest_touch_vm(registry, vm);
 }
@@ -275,8 +274,7 @@ static enum vm_state vm_miss(struct vm *vm)
     if (vm->state != VM_RESUMING) {
         return vm->state;
     }
-    state_text(vm->detail, sizeof vm->detail,
-               "after the coordinator's recovery no node has shown a copy that may go on");
+    vm_explain(vm, "after the coordinator's recovery no node has shown a copy that may go on");
     return VM_LOST;
 }
 
@@ -296,7 +294,7 @@ static enum vm_state vm_find(struct registry *registry, struct vm *vm,
     vm_hardware_adopt(registry, vm, &command->vm.hardware, known_generation(vm));
     disk_locate(registry, vm);
     suspension_discard(vm);
-    state_text(vm->detail, sizeof vm->detail, "");
+    vm_explain(vm, "");
     return VM_RESUMING;
 }
 

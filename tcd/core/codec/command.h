@@ -500,6 +500,12 @@ struct recalled_run {
     uint64_t memory_size;
 };
 
+/* Why a disk has ended its VM, as its node has reported. No decision depends on it. */
+struct disk_refusal {
+    struct digest disk;
+    char name[32]; /* from lib/base/refusal.h, or empty */
+};
+
 struct command {
     enum command_kind kind;
     uint64_t time_s;
@@ -662,6 +668,7 @@ struct command {
             uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
             struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
+            struct disk_refusal refused;     /* VM_STOPPED */
             uint64_t move_number;            /* DISKS_MOVED_TO_POOL */
             uint64_t disk_size;              /* DISK_RESIZED, DISK_ADDED; bytes */
             struct core_name snapshot;       /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */

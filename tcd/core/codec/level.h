@@ -65,6 +65,7 @@ enum {
     LEVEL_DISK_REUSE = 9,     /* detached disks name their last VM; a launch can stay local */
     LEVEL_STRICT = 9,         /* the statement on strict mode */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
+    LEVEL_DISK_REFUSALS = 9,  /* the refusal of a disk is recorded by its name */
     LEVEL_LATEST = 9,         /* that this version knows */
 };
 

@@ -170,7 +170,7 @@ static void vm_follow(struct registry *registry, struct vm *vm, const struct nod
         disk->is_opening = false;
     }
     if (!suspension_is_saved(vm)) {
-        state_text(vm->detail, sizeof vm->detail,
+        vm_explain(vm,
                    "it was not running after the coordinator's recovery, and its disk was found");
     }
 }

@@ -231,8 +231,7 @@ enum refusal_code disk_accept_spare(struct registry *registry, struct vm *vm)
     vm_set_peer(registry, vm, former);
     memcpy(vm->peer_pseudonym, vm->pseudonym, PSEUDONYM_SIZE);
     disk_move_to_owner(registry, vm);
-    state_text(vm->detail, sizeof vm->detail,
-               "its disk is the copy that its last migration left behind");
+    vm_explain(vm, "its disk is the copy that its last migration left behind");
     vm_decide_stopped(registry, vm);
     vm->disk.found = (struct disk_state){0};
     disks_audit(registry, vm);

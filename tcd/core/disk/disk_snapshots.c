@@ -684,7 +684,7 @@ static void remember(struct registry *registry, struct disk *disk, struct disk_s
     vm_backups_end_chain(disk->vm);
     disk->found = (struct disk_state){0};
     disk->vm->missed_generation = 0;
-    state_text(disk->vm->detail, sizeof disk->vm->detail, detail);
+    vm_explain(disk->vm, detail);
     vm_decide_stopped(registry, disk->vm);
     disk_offer_spare(disk->vm);
     disk_audit_id(registry, disk);

@@ -434,7 +434,7 @@ enum refusal_code disk_accept(struct registry *registry, const struct command *c
     vm_backups_end_chain(vm);
     snapshot_begin_anew(registry, disk);
     vm->peer_complete = false;
-    state_text(vm->detail, sizeof vm->detail, "its disk was accepted as it was found");
+    vm_explain(vm, "its disk was accepted as it was found");
     disk_note_aside(registry, disk);
     disk_audit_state(registry, &disk->state);
     audit_number(registry, "former-sequence", former_sequence);

@@ -395,7 +395,7 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
     /* On a bad node, or under a registration that has ended, it waits as any paused VM does. */
     if (is_suspended && vm->state == VM_PAUSED && node->standing == NODE_GOOD &&
         node->registration.id == vm->owner.registration) {
-        state_text(vm->detail, sizeof vm->detail, "");
+        vm_explain(vm, "");
         vm_decide(registry, vm, VM_RESUMING);
     } else {
         vm_note(registry, vm, vm->state);

@@ -144,7 +144,7 @@ enum refusal_code vm_withdraw(struct registry *registry, const struct command *c
     }
     health_cannot_move(registry, vm);
     cause = registry_response_cause(vm, node);
-    state_text(vm->detail, sizeof vm->detail, cause.text);
+    vm_explain(vm, cause.text);
     /* Rule (a): from now on no grant that was issued before is worth anything. */
     vm_decide(registry, vm, VM_PAUSED);
     audit_text(registry, "cause", vm->detail);

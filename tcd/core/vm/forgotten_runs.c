@@ -109,15 +109,14 @@ static void run_adopt(struct registry *registry, struct vm *vm, const struct nod
     disk_locate(registry, vm);
     suspension_discard(vm);
     vm->granted_generation = max_u64(vm->granted_generation, run->grant_generation);
-    state_text(vm->detail, sizeof vm->detail, "");
+    vm_explain(vm, "");
     vm_decide(registry, vm, VM_RESUMING);
 }
 
 static void run_end(struct registry *registry, struct vm *vm)
 {
     vm->stop_requested = false;
-    state_text(vm->detail, sizeof vm->detail,
-               PHRASE_ROLLED_BACK ", and has forgotten how the VM ended or left its node");
+    vm_explain(vm, PHRASE_ROLLED_BACK ", and has forgotten how the VM ended or left its node");
     if (suspension_is_saved(vm)) {
         vm->suspension.wake = WAKE_ON_REQUEST;
         vm_decide_stopped(registry, vm);

@@ -84,10 +84,9 @@ static void await_consent(struct vm *vm)
 {
     vm->suspension.doubt = DOUBT_LAST_RUN;
     vm->suspension.wake = WAKE_ON_REQUEST;
-    state_text(
-        vm->detail, sizeof vm->detail,
-        "the coordinator may have been rolled back, and may have forgotten a resume: only an "
-        "owner can resume it, with --accept-replay");
+    vm_explain(
+        vm, "the coordinator may have been rolled back, and may have forgotten a resume: only an "
+            "owner can resume it, with --accept-replay");
 }
 
 /* --- commands --- */
@@ -129,7 +128,7 @@ enum refusal_code suspension_request(struct registry *registry, const struct com
     phase_enter(registry, vm, SUSPENSION_REQUESTED,
                 command->vm.resumes_by_itself ? WAKE_WHEN_PLACED : WAKE_ON_REQUEST);
     ownership_note_action(registry, vm, ACTION_SUSPEND);
-    state_text(vm->detail, sizeof vm->detail, "");
+    vm_explain(vm, "");
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
 }
@@ -144,7 +143,7 @@ enum refusal_code suspension_fail(struct registry *registry, const struct comman
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it cannot have been saved");
     }
     phase_enter(registry, vm, SUSPENSION_NONE, WAKE_ON_REQUEST);
-    state_text(vm->detail, sizeof vm->detail, command->vm.detail);
+    vm_explain(vm, command->vm.detail);
     vm_decide(registry, vm, VM_RESUMING);
     audit_text(registry, "detail", vm->detail);
     digest_touch_vm(registry, vm);
@@ -172,7 +171,7 @@ enum refusal_code suspension_find(struct registry *registry, const struct comman
         vm_decide_stopped(registry, vm);
         suspension_doubt(vm);
     } else {
-        state_text(vm->detail, sizeof vm->detail, "");
+        vm_explain(vm, "");
         disk_restart(registry, vm);
         vm_decide(registry, vm, VM_LAUNCHING);
         vm->start_generation = vm->generation;
@@ -246,7 +245,7 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
     }
     if (!is_current(vm, command->vm.saved_generation)) {
         if (command->vm.saved_generation != 0 && vm->stop_requested) {
-            state_text(vm->detail, sizeof vm->detail, "its saved memory was discarded");
+            vm_explain(vm, "its saved memory was discarded");
         }
         return false;
     }
@@ -259,7 +258,7 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
         suspension->wake = WAKE_AFTER_SHUTDOWN;
     }
     if (suspension->wake != WAKE_ON_REQUEST) {
-        state_text(vm->detail, sizeof vm->detail,
+        vm_explain(vm,
                    "its host is under maintenance; it resumes by itself when a node is available");
     }
     if (suspension->doubt == DOUBT_LAST_RUN) {
@@ -276,7 +275,7 @@ void suspension_start(struct vm *vm)
     }
     if (suspension_is_saved(vm)) {
         vm->suspension.wake = WAKE_WHEN_PLACED;
-        state_text(vm->detail, sizeof vm->detail, "");
+        vm_explain(vm, "");
     }
 }
 
@@ -296,7 +295,7 @@ void suspension_grant(struct registry *registry, struct vm *vm)
 void suspension_discard(struct vm *vm)
 {
     if (suspension_is_saved(vm)) {
-        state_text(vm->detail, sizeof vm->detail, "its saved memory was discarded");
+        vm_explain(vm, "its saved memory was discarded");
     }
     if (suspension_is_supported(vm)) {
         vm->suspension.phase = SUSPENSION_DISCARDED;
@@ -309,7 +308,7 @@ void suspension_doubt(struct vm *vm)
 {
     if (suspension_is_saved(vm) && vm->state == VM_STOPPED) {
         vm->suspension.wake = WAKE_ON_REQUEST;
-        state_text(vm->detail, sizeof vm->detail,
+        vm_explain(vm,
                    "the coordinator was recovered, and may have forgotten a resume: only an owner "
                    "can resume it, with --accept-replay");
     } else {

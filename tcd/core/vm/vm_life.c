@@ -209,7 +209,7 @@ static void restart_note(const struct registry *registry, struct vm *vm,
                                          : "started anew from its image",
                        (int)sizeof detail - 32, vm->detail);
     }
-    state_text(vm->detail, sizeof vm->detail, detail);
+    vm_explain(vm, detail);
 }
 
 enum refusal_code vm_restart(struct registry *registry, const struct command *command)
@@ -406,9 +406,10 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
         return vm_missed(registry, vm, node, command);
     }
     memcpy(vm->detail, command->vm.detail, sizeof vm->detail);
+    vm->refused = command->vm.refused;
     if (command->vm.cause == STOP_ENDED && !vm->stop_requested &&
         response_of(registry, vm, node, &destination) == RESPONSE_STOP) {
-        state_text(vm->detail, sizeof vm->detail, registry_response_cause(vm, node).text);
+        vm_explain(vm, registry_response_cause(vm, node).text);
     }
     has_closed = disk_stopped(registry, vm, node, command);
     /* This registration has shown its inventory, so a restart need not wait for another. */
@@ -438,9 +439,9 @@ enum refusal_code vm_fence(struct registry *registry, const struct command *comm
         return state_refuse(registry, REFUSAL_WRONG_STATE, "node %s has a lease", node->name.text);
     }
     if (registry_level(registry) >= 2) {
-        state_text(vm->detail, sizeof vm->detail,
-                   node->standing == NODE_GOOD ? "its node lost its lease, and was not back in time"
-                                               : registry_response_cause(vm, node).text);
+        vm_explain(vm, node->standing == NODE_GOOD
+                           ? "its node lost its lease, and was not back in time"
+                           : registry_response_cause(vm, node).text);
     }
     decide_end(registry, vm, STOP_LOST);
     digest_touch_vm(registry, vm);
@@ -493,7 +494,7 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     vm->release_count++;
     vm->lost_with_node = false;
     if (vm->state == VM_PAUSED || (vm->state == VM_LOST && registry_level(registry) >= 2)) {
-        state_text(vm->detail, sizeof vm->detail, "");
+        vm_explain(vm, "");
     }
     /* A resume that was not granted begins again, because its copy may have lost its agent. */
     if (suspension_is_saved(vm)) {

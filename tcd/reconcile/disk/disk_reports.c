@@ -1,6 +1,6 @@
 #include "tcd/reconcile/disk/disk_reports.h"
 
-#include "lib/base/protobuf.h"
+#include "lib/base/message.h"
 #include "lib/protocol/disk/second_disk_message.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/live_detach.h"
@@ -97,12 +97,18 @@ void disk_reports_detach_ended(struct reconcile_context *context, const struct d
 }
 
 /* A state that is none does not cost the report. */
-void disk_reports_ended(const struct vm *vm, const Tccp__VmReport *report, struct command *command)
+void disk_reports_ended(const struct registry *registry, const struct vm *vm,
+                        const Tccp__VmReport *report, struct command *command)
 {
     const struct disk *refused = disk_reports_subject(vm, report);
 
     if (!vm_disk_lasts(vm)) {
         return;
+    }
+    if (registry_level(registry) >= LEVEL_DISK_REFUSALS &&
+        message_digest(report->refused_disk, &command->vm.refused.disk)) {
+        node_text_copy(report->disk_refusal, command->vm.refused.name,
+                       sizeof command->vm.refused.name);
     }
     (void)disk_state_of_message(report->disk, &command->vm.disk);
     if (vm_data_disk_count(vm) > 0) {

@@ -22,6 +22,7 @@ void disk_reports_detach_ended(struct reconcile_context *context, const struct d
                                const struct node *node, const Tccp__VmReport *report,
                                const char *detail);
 /* Copies what ENDED or FAILED says about the disks into the VM_STOPPED command. */
-void disk_reports_ended(const struct vm *vm, const Tccp__VmReport *report, struct command *command);
+void disk_reports_ended(const struct registry *registry, const struct vm *vm,
+                        const Tccp__VmReport *report, struct command *command);
 
 #endif

@@ -1,6 +1,7 @@
 /* Second disks, as the leader deals with them. */
 #include "tests/unit/tcd/reconcile/disk_orders_world.h"
 
+#include "tcd/admin/admin_disks.h"
 #include "tcd/reconcile/base/record_map.h"
 #include "tcd/reconcile/host/host_reports.h"
 #include "tcd/reconcile/vm/guest_control.h"
@@ -190,6 +191,57 @@ TEST(a_failure_blames_the_disk_that_it_names)
     restart_with_data();
     (void)report_of_data(0, EVENT(FAILED), 0, fixture_disk_state(1, 5, true));
     assert_true(data()->found.closed && !vm()->disk.found.closed);
+}
+
+static const char *condition_of(const struct disk *disk)
+{
+    const struct admin_session session =
+        leader_session(&world.leader, CALLER_CUSTOMER, fixture_key_id(FIXTURE_ALICE));
+    struct disk_survey survey = {.session = &session};
+    struct disk_item item;
+
+    return admin_disk_describe(&survey, disk, &item)->condition;
+}
+
+/* An agent of 0.4 gives no code. */
+static void say_refused(const char *detail, const char *code)
+{
+    const struct disk_state found = fixture_disk_state(1, 5, true);
+    Tccp__VmReport message = report_of(EVENT(FAILED));
+    Tccp__DiskState room;
+
+    message.detail = protobuf_string(detail);
+    message.disk_id = protobuf_data(digest_view(&data()->id));
+    message.found = disk_state_to_message(&found, &room);
+    if (code) {
+        message.refused_disk = message.disk_id;
+        message.disk_refusal = protobuf_string(code);
+    }
+    (void)say(0, MESSAGE(VM_REPORT), &message.base);
+}
+
+TEST(a_refused_disk_has_the_condition_of_its_code_whatever_the_sentence_until_it_is_accepted)
+{
+    struct command accept;
+
+    restart_with_data();
+    say_refused("its disk: disk-changed: other words", "disk-older");
+    fixture_restore(&world.core);
+    assert_string_equal(condition_of(data()), "disk-older");
+    assert_string_equal(condition_of(&vm()->disk), "");
+
+    accept = fixture_disk_command(&world.core, COMMAND_DISK_ACCEPTED, VM, 0, DATA);
+    accept.vm.found = data()->found;
+    fixture_must(&world.core, accept);
+    assert_string_equal(condition_of(data()), "");
+}
+
+TEST(the_sentence_of_an_older_agent_still_gives_a_refused_disk_its_condition)
+{
+    restart_with_data();
+    say_refused("its disk disk-1: disk-newer: it is at write 5", NULL);
+    assert_string_equal(condition_of(data()), "disk-newer");
+    assert_string_equal(condition_of(&vm()->disk), "");
 }
 
 TEST(a_word_about_a_disk_that_the_vm_does_not_have_is_none_about_its_first)
