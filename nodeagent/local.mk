@@ -282,6 +282,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/storage/pool_disks.c %D%/storage/pool_disks.h \
 	%D%/storage/pool_images.c %D%/storage/pool_images.h \
 	%D%/storage/pool_import.c %D%/storage/pool_import.h \
+	%D%/storage/restore_check.c %D%/storage/restore_check.h \
 	%D%/storage/storage_mark.c %D%/storage/storage_mark.h \
 	%D%/storage/storage_watch.c %D%/storage/storage_watch.h \
 	%D%/vm/vm_guest.c \

@@ -36,7 +36,7 @@ part plain "The coordinator: members, backups and rotation" faults resilience cl
 part rest "Attestation, the client and all other tests"
 part plain "VMs: launch, networks, policies and migration" 'tests/system/*/'{vm_,test_vm_,test_port}'*' guest \
     quarantine console launch migration ephemeral
-part plain "Disks and suspension" disks second_disks suspend disk_rescue discard uefi_variables \
+part plain "Disks and suspension" disks full_drive second_disks suspend disk_rescue discard uefi_variables \
     detached_moves forgotten_disks
 part plain "Health, tokens and vTPMs" health tokens vtpm vtpm_recovery tests/system/monitoring/alerts.bats
 part plain "Scans of honest guests" health_honest test_scan_honest
@@ -63,7 +63,7 @@ part plain "Random sequences 151 to 200" TCCP_SEQUENCES=151-200 random_sequences
 part alone "Closed hosts: bonds, mirrors and new firmware" closed_hardware
 part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
-part plain "Disks on Ceph" ceph ceph_faults ceph_moves quickstart_ceph closed_ceph
+part plain "Disks on Ceph" ceph ceph_faults ceph_full ceph_moves quickstart_ceph closed_ceph
 part plain "Backups" backups scheduled scheduled_faults
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
 part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots

@@ -1,6 +1,6 @@
 /*
- * Answers the coordinator's requests to list, read and discard stored copies of disks
- * (docs/internals/disk-protocol.md, "Copies").
+ * Answers the coordinator's requests to list, read and discard stored copies of disks, and to check
+ * a restore (docs/internals/disk-protocol.md, "Copies").
  *
  * Invariants:
  * - Nothing is kept between two requests, so either side can restart at any time.
@@ -9,11 +9,12 @@
 #include "lib/base/message.h"
 #include "lib/protocol/wire/node_message.h"
 #include "nodeagent/disk/disk_internal.h"
+#include "nodeagent/storage/restore_check.h"
 
 enum { COPY_REQUEST_SIZE_MAX = 1024 };
 
 struct copy_job {
-    struct disk_job job; /* Its task has the listing's last disk. */
+    struct disk_job job; /* Its task has the listing's last disk, or the one to restore. */
     Tccp__CopyRequest *request;
     struct stored_copy copy;
     /* The thread owns these until the job has ended. */
@@ -29,6 +30,10 @@ static enum status request_work(struct disk_job *job)
     const struct storage *storage = job->task.place.storage;
     const unsigned rank = request->file / STORED_COPY_FILE_COUNT;
 
+    if (request->restore) {
+        return restore_check(&job->task.place, request->restore->snapshot,
+                             request->restore->has_writes, &job->refusal);
+    }
     if (!request->copy) {
         return storage->driver->list(storage, &job->task.place.disk, &self->page, &job->refusal);
     }
@@ -88,7 +93,8 @@ static enum status request_submit(struct disk_service *service, Tccp__CopyReques
     struct stored_copy copy = {0};
     struct copy_job *job;
 
-    if (!message_read_optional_digest(request->after, &task.place.disk) ||
+    if (!message_read_optional_digest(request->restore ? request->restore->disk : request->after,
+                                      &task.place.disk) ||
         (request->copy && !stored_copy_decode(request->copy, &copy))) {
         return STATUS_MALFORMED;
     }

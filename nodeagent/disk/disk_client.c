@@ -35,6 +35,15 @@ static void call_answer(const struct rpc_call *call, const struct disk_reply *re
     ((disk_on_answer)call->callback)(call->argument, &answer);
 }
 
+const char *disk_answer_problem(const struct disk_answer *answer)
+{
+    if (answer->problem[0]) {
+        return answer->problem;
+    }
+    return status_text(answer->copy.state == DISK_COPY_FAILED ? answer->copy.failure
+                                                              : answer->status);
+}
+
 static void on_failed(const struct rpc_call *call, enum status status)
 {
     call_answer(call, &(struct disk_reply){.status = status});

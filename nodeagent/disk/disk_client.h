@@ -24,6 +24,8 @@ struct disk_answer {
     const struct disk_list *seconds; /* of DISK_REQUEST_LIST */
 };
 typedef void (*disk_on_answer)(void *argument, const struct disk_answer *answer);
+/* Why the request or its copy has failed, for the disk's owner. */
+const char *disk_answer_problem(const struct disk_answer *answer);
 
 /* The first disk's. Takes `fd` when it succeeds. on_closed: tccp-disk has ended; after all answers,
  * also those to the clients of second disks. */

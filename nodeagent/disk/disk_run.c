@@ -21,6 +21,16 @@ static void problem_set(struct attached_disk *disk, const char *problem)
     }
 }
 
+const char *disk_set_problem(const struct disk_set *set)
+{
+    for (const struct attached_disk *disk = set ? &set->boot : NULL; disk; disk = disk->next) {
+        if (disk->problem[0]) {
+            return disk->problem;
+        }
+    }
+    return NULL;
+}
+
 static const char image_problem[] =
     "I/O error; if the node's copy of the image is damaged, `tccpctl vm stop --force` and "
     "`vm start` download it again, so its location must still work";
@@ -132,9 +142,13 @@ static void guest_let_go(struct attached_disk *disk)
 
 static void grow(struct attached_disk *disk);
 
+/* After a migration or a suspension has failed, QEMU opens its disks again when the guest resumes.
+ * If it cannot read one then, it drops that disk for good. So the guest stays paused for as long as
+ * a store has a problem. */
 static void on_store_runs(void *argument, const struct disk_answer *answer)
 {
     struct attached_disk *disk = argument;
+    const struct vm_record *record = disk->set->record;
 
     disk->runs_asked--;
     if (!holds_guest(disk)) {
@@ -142,9 +156,16 @@ static void on_store_runs(void *argument, const struct disk_answer *answer)
     }
     if (answer->status == STATUS_REFUSED) {
         disk_fail(disk, answer);
+    } else if (answer->problem[0] && record->is_whole && !record_guest_runs(record)) {
+        timer_stop(disk->timer);
+        problem_set(disk, answer->problem);
+        disk_emit_failure(disk, DISK_EVENT_WAITS, answer->problem);
     } else if (answer->status != STATUS_OK) {
-        disk_emit_failure(disk, DISK_EVENT_NOT_WRITABLE, status_text(answer->status));
-    } else if (disk->set->record->is_whole) {
+        disk_emit_failure(disk, DISK_EVENT_NOT_WRITABLE, disk_answer_problem(answer));
+    } else if (record->is_whole) {
+        if (disk->problem[0]) {
+            timer_start(disk->timer, RETRY_MS); /* It finds out whether the problem is over. */
+        }
         guest_let_go(disk);
     } else if (!disk->is_busy) {
         /* A guest that boots grows its file system to what it finds. */
@@ -238,7 +259,7 @@ static void on_limit_raised(void *argument, const struct disk_answer *answer)
     if (answer->status == STATUS_OK) {
         grow(disk);
     } else if (disk->phase == DISK_OPEN) {
-        problem_set(disk, answer->problem[0] ? answer->problem : status_text(answer->status));
+        problem_set(disk, disk_answer_problem(answer));
     }
 }
 

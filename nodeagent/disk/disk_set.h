@@ -36,6 +36,7 @@ enum disk_event {
     DISK_EVENT_MAY_RUN,      /* disk_set_may_run() may have become true */
     DISK_EVENT_WRITABLE,     /* disk_set_run() has succeeded, and the guest can be resumed */
     DISK_EVENT_NOT_WRITABLE, /* it has failed, but may succeed later; `detail` says why */
+    DISK_EVENT_WAITS,        /* the same, because the storage is full or out of reach */
     /* At any time. */
     DISK_EVENT_STATUS,   /* the coordinator is to get the guest's status */
     DISK_EVENT_FAILED,   /* the VM has to end; `detail` says why */
@@ -93,8 +94,8 @@ void disk_set_adopt(struct disk_set *set);
 /* Whether the coordinator has named the writers for the grant that is being applied. True for
  * NULL. */
 bool disk_set_may_run(const struct disk_set *set);
-/* Lets the stores write. WRITABLE, NOT_WRITABLE or FAILED follows, unless the grant is withdrawn.
- */
+/* Lets the stores write. WRITABLE, NOT_WRITABLE, WAITS or FAILED follows, unless the grant is
+ * withdrawn. */
 void disk_set_run(struct disk_set *set);
 /* The passphrases that QEMU needs after a migration for data disks that began as backups. They
  * still belong to the set. */
@@ -136,6 +137,8 @@ unsigned disk_set_local_slots(const struct disk_set *set);
 bool disk_set_is_busy(const struct disk_set *set);
 /* Why the disks cannot leave this node, as a sentence. NULL if they can, and for NULL. */
 const char *disk_set_migration_obstacle(const struct disk_set *set);
+/* Why the guest waits for one of its disks. NULL if it does not, and for NULL. */
+const char *disk_set_problem(const struct disk_set *set);
 /* Gives up the snapshots that are being taken. Accepts NULL. */
 void disk_set_drop_snapshots(struct disk_set *set);
 /* Has every store stop writing, as DISK_REQUEST_RELEASE. Returns how many answers will come, which

@@ -122,8 +122,8 @@ static bool answer_take(struct attached_disk *disk, const struct disk_answer *an
         return false;
     }
     if (answer->copy.state == DISK_COPY_FAILED || answer->status != STATUS_OK) {
-        snapshot_fail(disk, answer->copy.state == DISK_COPY_FAILED ? answer->copy.failure
-                                                                   : answer->status);
+        snapshot_fail(disk, refuse(&snapshot->refusal, REFUSAL_STORAGE_UNAVAILABLE, "%s",
+                                   disk_answer_problem(answer)));
         return false;
     }
     snapshot->copy = answer->copy;

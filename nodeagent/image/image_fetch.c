@@ -5,6 +5,7 @@
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "nodeagent/storage/disk_disposal.h"
+#include "nodeagent/storage/restore_check.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -130,12 +131,17 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
         TRY(disk_make_way(&place, ret_refusal));
     }
     if (order->restore != 0) {
-        const enum status status =
-            disk_driver(&place)->restore(&place, order->restore, order->restoring, ret_refusal);
+        enum status status;
 
+        TRY(restore_check(&place, order->restore, order->disk_opening == DISK_FILES_EXISTING,
+                          ret_refusal));
+        status =
+            disk_driver(&place)->restore(&place, order->restore, order->restoring, ret_refusal);
         if (status == STATUS_FULL || status == STATUS_IO) {
-            return refuse(ret_refusal, REFUSAL_DISK_MISSING, "the snapshot cannot be copied: %s",
-                          status_text(status));
+            return refuse(ret_refusal,
+                          status == STATUS_FULL ? REFUSAL_STORAGE_UNAVAILABLE
+                                                : REFUSAL_DISK_MISSING,
+                          "the snapshot cannot be copied: %s", status_text(status));
         }
         TRY(status);
     }

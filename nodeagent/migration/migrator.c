@@ -261,7 +261,11 @@ static void on_released(void *argument, const struct digest *disk, const struct 
         return;
     }
     if (answer->status != STATUS_OK) {
-        move_fail(migrator, "the source's disk could not be handed over");
+        char reason[MIGRATION_REASON_SIZE];
+
+        (void)snprintf(reason, sizeof reason, "its disk could not be handed over: %s",
+                       disk_answer_problem(answer));
+        move_fail(migrator, reason);
         return;
     }
     if (has_local_disk(migrator) && answer->copy.state != DISK_COPY_ARRIVED) {
@@ -297,6 +301,9 @@ static void source_completed(struct migrator *migrator)
 
 static void source_finished(struct migrator *migrator, const struct migration_result *result)
 {
+    /* QEMU does not say so if it has failed to flush a disk. */
+    const char *problem = disk_set_problem(vm_of(migrator).disks);
+
     switch (result->outcome) {
     case MIGRATION_RUNS_ON:
         (void)record_move(migrator->record, RECORD_KEPT);
@@ -308,7 +315,7 @@ static void source_finished(struct migrator *migrator, const struct migration_re
         if (result->is_complete) {
             source_completed(migrator);
         } else {
-            move_fail(migrator, result->reason);
+            move_fail(migrator, problem ?: result->reason);
         }
         break;
     case MIGRATION_LOADED:

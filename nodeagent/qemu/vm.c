@@ -603,6 +603,28 @@ void vm_retry_disk(struct vm_handle *vm)
     qmp_execute(vm->qmp, "cont", NULL, -1, VM_COMMAND_TIMEOUT_MS, NULL, NULL);
 }
 
+/* A disk that the guest has ejected is not in the list at all. */
+static void disks_answer(void *argument, const struct qmp_reply *reply)
+{
+    const struct question question = question_take(argument);
+    const size_t count = reply->status == STATUS_OK ? qmp_value_count(reply->value, "") : 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (!qmp_value_string(qmp_value_item(reply->value, "", i), "inserted.node-name")) {
+            question.on_done(question.argument, STATUS_IO, "QEMU could not open it again");
+            return;
+        }
+    }
+}
+
+void vm_check_disks(struct vm_handle *vm, vm_on_done on_lost, void *argument)
+{
+    struct question *question = question_new(vm, argument);
+
+    question->on_done = on_lost;
+    qmp_execute(vm->qmp, "query-block", NULL, -1, VM_COMMAND_TIMEOUT_MS, disks_answer, question);
+}
+
 static void resize_answer(void *argument, const struct qmp_reply *reply)
 {
     const struct question question = question_take(argument);

@@ -106,6 +106,9 @@ void vm_cancel_migration(struct vm_handle *vm, unsigned timeout_ms, qmp_on_reply
 void vm_abandon_migration(struct vm_handle *vm, vm_on_done on_done, void *argument);
 /* Lets a guest go on that was paused at an error of its disk; the request is made again. */
 void vm_retry_disk(struct vm_handle *vm);
+/* QEMU drops a disk for good if it cannot read it when it opens it again after a migration. This
+ * calls back only if that has happened. */
+void vm_check_disks(struct vm_handle *vm, vm_on_done on_lost, void *argument);
 /* Makes a slot's disk so large, and never smaller; `size` in the answer is what it has then.
  * STATUS_NOT_FOUND: the guest has none there. */
 void vm_grow_disk(struct vm_handle *vm, unsigned slot, uint64_t size,

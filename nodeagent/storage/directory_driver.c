@@ -6,9 +6,14 @@
 #include "nodeagent/storage/directory_copies.h"
 #include "nodeagent/storage/kept_directory.h"
 
+#include <inttypes.h>
+#include <linux/fs.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/statvfs.h>
+
+enum { START_SIZE = 1 << 20 }; /* bytes that a VM needs to begin writing */
 
 /* --- opening and snapshots --- */
 
@@ -61,6 +66,41 @@ static enum status directory_snapshot(const struct disk_place *place, uint64_t n
         return disk_directory_sync(&directory, ret_refusal);
     }
     return files_copy(&directory, 0, number, copying, ret_refusal);
+}
+
+/* A copy needs no space on a file system that shares blocks between files. */
+static bool shares_blocks(int directory, const struct disk_handle *source)
+{
+    OWN(fd) int clone = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+    return clone >= 0 && ioctl(clone, FICLONE, source->fds[STORE_FILE_TREE]) == 0;
+}
+
+/* A restore first removes the disk's own files, so their space counts as free. */
+static enum status directory_check_space(const struct disk_place *place,
+                                         const struct disk_handle *snapshot,
+                                         struct refusal *ret_refusal)
+{
+    OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
+    OWN(disk_handle) struct disk_handle disk = {0};
+    const uint64_t needed_size = disk_handle_used_size(snapshot) + START_SIZE;
+    struct statvfs system;
+    uint64_t free_size;
+
+    TRY(disk_directory_open(&directory, false, ret_refusal));
+    if (fstatvfs(directory.own, &system) != 0 || system.f_blocks == 0) {
+        return STATUS_OK;
+    }
+    free_size = (uint64_t)system.f_bavail * system.f_frsize;
+    if (disk_directory_open_files(&directory, 0, O_RDONLY, &disk, NULL) == STATUS_OK) {
+        free_size += disk_handle_used_size(&disk);
+    }
+    if (free_size >= needed_size || shares_blocks(directory.own, snapshot)) {
+        return STATUS_OK;
+    }
+    return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE,
+                  "the disk's directory is too full: the snapshot needs %" PRIu64 " MiB more",
+                  ((needed_size - free_size) >> 20) + 1);
 }
 
 static enum status directory_restore(const struct disk_place *place, uint64_t number,
@@ -322,11 +362,11 @@ static const struct storage_moves directory_moves = {
     .mark = directory_mark, .find_mark = directory_find_mark, .install = directory_install};
 
 static const struct storage_driver directory_driver = {
-    .displaces_deleted_disks = true,
     .moves = &directory_moves,
     .open = directory_open,
     .open_read_only = directory_open_read_only,
     .snapshot = directory_snapshot,
+    .check_space = directory_check_space,
     .restore = directory_restore,
     .write_record = directory_write_record,
     .read_record = directory_read_record,

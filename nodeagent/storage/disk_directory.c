@@ -90,7 +90,11 @@ int disk_subdirectory_open(int parent, const char *name, bool may_create)
 
 enum status disk_refuse_errno(const char *what, struct refusal *ret_refusal)
 {
-    return refuse(ret_refusal, REFUSAL_DISK_MISSING, "%s: %s", what, strerror(errno));
+    /* Nothing is missing from a full directory, so nobody must be told to restore files. */
+    const bool is_full = errno == ENOSPC || errno == EDQUOT;
+
+    return refuse(ret_refusal, is_full ? REFUSAL_STORAGE_UNAVAILABLE : REFUSAL_DISK_MISSING,
+                  "%s: %s", what, strerror(errno));
 }
 
 enum status disk_record_read(int directory, enum disk_record record, struct bytes *ret_content,

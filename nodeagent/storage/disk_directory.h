@@ -43,7 +43,7 @@ int disk_subdirectory_open(int parent, const char *name, bool may_create);
 /* Reads a record in an open directory, as `read_record` in storage.h does. */
 WARN_UNUSED enum status disk_record_read(int directory, enum disk_record record,
                                          struct bytes *ret_content, struct refusal *ret_refusal);
-/* Refuses with DISK_MISSING and errno's text. */
+/* Refuses with errno's text: as STORAGE_UNAVAILABLE if space has run out, else as DISK_MISSING. */
 enum status disk_refuse_errno(const char *what, struct refusal *ret_refusal);
 
 /* --- one disk's directory --- */

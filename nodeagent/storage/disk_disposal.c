@@ -86,9 +86,8 @@ enum status disk_dispose(const struct disk_place *place, const struct disk_order
     if (grounds->keeps_files) {
         const enum status status = disk_driver(place)->keep(place, KEPT_DELETED, ret_refusal);
 
-        /* On full storage this can fail, and then erasing is what frees space. Where no kept disk
-         * is ever given up for space, the coordinator asks again. */
-        if (status != STATUS_FULL || !disk_driver(place)->displaces_deleted_disks) {
+        /* On full storage this can fail, and then erasing is what frees space. */
+        if (status != STATUS_FULL) {
             return status;
         }
     } else if (!grounds->is_deleted) {

@@ -5,10 +5,13 @@
 #include "nodeagent/storage/pool_images.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Describing an image takes several round trips, and the leader waits for a whole page. */
 enum { PAGE_DISK_COUNT = 64 };
+/* While the pool is full, deleted disks of at least this many bytes are erased this often. */
+enum { TURN_SIZE = 1 << 30, TURN_S = 30 };
 
 static const char copy_words[] = "the copy's image";
 
@@ -142,11 +145,16 @@ enum status pool_copies_discard(const struct storage *storage, const struct stor
 {
     const struct pool_image image = image_of_copy(copy);
     OWN(pool_session) struct pool_session *session = NULL;
+    int error;
 
     TRY(pool_session_begin(storage->state, &session, ret_refusal));
     TRY(listed_find(session, copy, ret_refusal));
-    return pool_outcome(pool_image_keep(session, &image, COPY_AREA_DELETED, 0), copy_words,
-                        ret_refusal);
+    error = pool_image_keep(session, &image, COPY_AREA_DELETED, 0);
+    /* Even renaming needs space, and a deleted disk would have to give way anyway. */
+    if (pool_error_is_full(error)) {
+        error = pool_image_erase(session, &image);
+    }
+    return pool_outcome(error, copy_words, ret_refusal);
 }
 
 /* --- all images --- */
@@ -172,24 +180,93 @@ void pool_copies_find_labels(const struct storage *storage, storage_on_label fou
     }
 }
 
+/* --- deleted disks --- */
+
+struct deleted_image {
+    struct pool_image image;
+    time_t since_s;
+};
+
+static int compare_ages(const void *left, const void *right)
+{
+    const struct deleted_image *one = left, *other = right;
+
+    return (one->since_s > other->since_s) - (one->since_s < other->since_s);
+}
+
+/* Returns them oldest first. The caller frees the result. */
+static struct deleted_image *deleted_list(struct pool_session *session, size_t *ret_count)
+{
+    OWN(pool_image_list) struct pool_image_list list = {0};
+    const size_t count = pool_image_list_read(session, &list) == 0 ? list.count : 0;
+    struct deleted_image *deleted = calloc(count + 1, sizeof *deleted);
+    struct pool_object kept;
+
+    ASSERT(deleted);
+    *ret_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (list.images[i].area == COPY_AREA_DELETED &&
+            pool_object_get(session, &list.images[i], POOL_KEPT_SUFFIX, 0, &kept) == 0) {
+            deleted[(*ret_count)++] = (struct deleted_image){list.images[i], kept.changed_s};
+        }
+    }
+    qsort(deleted, *ret_count, sizeof *deleted, compare_ages);
+    return deleted;
+}
+
+/* Ceph notices freed space only after a while. So all nodes take turns, or each of them would erase
+ * disks for the same shortage. */
+static bool has_turn_in_full_pool(struct pool_session *session, time_t now_s)
+{
+    const int error = pool_session_call(
+        session, (struct pool_call){.kind = POOL_REQUEST_GET, .name = POOL_PROBE_NAME});
+
+    if ((error == 0 && llabs(now_s - (uint32_t)pool_session_value(session, 1)) < TURN_S) ||
+        !pool_error_is_full(pool_space_probe(session))) {
+        return false;
+    }
+    (void)pool_space_stamp(session);
+    return true;
+}
+
+/* Its size also counts if another node is erasing it, or if only its data could be removed. */
+static bool image_displace(struct pool_session *session, const struct pool_image *image,
+                           uint64_t *needed_size)
+{
+    struct stored_copy copy;
+    const uint64_t size = image_describe(session, image, &copy) == 0 ? copy.file_size : 0;
+    const int error = pool_image_erase(session, image);
+
+    if (error == 0 || error == EBUSY || pool_error_is_full(error)) {
+        *needed_size -= min_u64(size, *needed_size);
+    }
+    (void)pool_space_stamp(session);
+    return error == 0;
+}
+
 struct kept_sweep pool_copies_sweep(const struct storage *storage, time_t now_s, bool is_due)
 {
     OWN(pool_session) struct pool_session *session = NULL;
-    OWN(pool_image_list) struct pool_image_list list = {0};
     struct kept_sweep sweep = {.has_listed = is_due};
+    struct deleted_image *deleted;
+    uint64_t needed_size;
+    size_t count;
 
-    if (!is_due || pool_session_begin(storage->state, &session, NULL) != STATUS_OK ||
-        pool_image_list_read(session, &list) != 0) {
+    if (pool_session_begin(storage->state, &session, NULL) != STATUS_OK) {
         return sweep;
     }
-    for (size_t i = 0; i < list.count; i++) {
-        struct pool_object kept;
-
-        if (list.images[i].area == COPY_AREA_DELETED &&
-            pool_object_get(session, &list.images[i], POOL_KEPT_SUFFIX, 0, &kept) == 0 &&
-            kept.changed_s <= now_s - (time_t)DISK_KEPT_DAYS * 24 * 3600) {
-            sweep.expired_count += pool_image_erase(session, &list.images[i]) == 0;
+    needed_size = has_turn_in_full_pool(session, now_s) ? TURN_SIZE : 0;
+    if (needed_size == 0 && !is_due) {
+        return sweep;
+    }
+    deleted = deleted_list(session, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (deleted[i].since_s <= now_s - (time_t)DISK_KEPT_DAYS * 24 * 3600) {
+            sweep.expired_count += pool_image_erase(session, &deleted[i].image) == 0;
+        } else if (needed_size > 0) {
+            sweep.displaced_count += image_displace(session, &deleted[i].image, &needed_size);
         }
     }
+    free(deleted);
     return sweep;
 }

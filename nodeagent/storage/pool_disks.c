@@ -22,6 +22,15 @@ static struct pool_image image_of(const struct disk_place *place)
     return (struct pool_image){.disk = place->disk, .area = COPY_AREA_LIVE};
 }
 
+/* STATUS_FULL would not tell the owner which storage is full. */
+static enum status outcome_naming_full(int error, const char *what, struct refusal *ret_refusal)
+{
+    if (pool_error_is_full(error)) {
+        return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "the Ceph pool is full");
+    }
+    return pool_outcome(error, what, ret_refusal);
+}
+
 static int disk_open(struct pool_session *session, const struct disk_place *place,
                      enum pool_request_kind kind, uint64_t snapshot)
 {
@@ -74,9 +83,7 @@ static enum status pool_disk_open(const struct disk_place *place, uint64_t numbe
     error = error ?: import_forget(session, &image);
     error = error ?: disk_open(session, place, POOL_REQUEST_OPEN, 0);
     error = error ?: session_pass(session, ret_handle);
-    return error == ENOSPC || error == EDQUOT
-               ? refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "the Ceph pool is full")
-               : pool_outcome(error, disk_words, ret_refusal);
+    return outcome_naming_full(error, disk_words, ret_refusal);
 }
 
 static enum status pool_disk_open_read_only(const struct disk_place *place, uint64_t number,
@@ -107,7 +114,18 @@ static enum status pool_disk_snapshot(const struct disk_place *place, uint64_t n
         error = error ?: pool_image_lock(session);
         error = error ?: numbered_call(session, POOL_REQUEST_SNAPSHOT, number);
     }
-    return error == EBUSY ? STATUS_BUSY : pool_outcome(error, disk_words, ret_refusal);
+    return error == EBUSY ? STATUS_BUSY : outcome_naming_full(error, disk_words, ret_refusal);
+}
+
+/* Ceph does not say how much a pool still takes, only whether it takes anything. */
+static enum status pool_disk_check_space(const struct disk_place *place,
+                                         UNUSED const struct disk_handle *snapshot,
+                                         struct refusal *ret_refusal)
+{
+    OWN(pool_session) struct pool_session *session = NULL;
+
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
+    return outcome_naming_full(pool_space_probe(session), snapshot_words, ret_refusal);
 }
 
 struct restore_watch {
@@ -169,8 +187,9 @@ static enum status pool_disk_restore(const struct disk_place *place, uint64_t nu
                        session, (struct pool_call){.kind = POOL_REQUEST_ROLL_BACK,
                                                    .number = number,
                                                    .data = {(const uint8_t *)&none, sizeof none}});
-    return atomic_load(copying->is_cancelled) ? STATUS_CLOSED
-                                              : pool_outcome(error, snapshot_words, ret_refusal);
+    return atomic_load(copying->is_cancelled)
+               ? STATUS_CLOSED
+               : outcome_naming_full(error, snapshot_words, ret_refusal);
 }
 
 /* If a VM has the disk, librbd passes the removal on to that VM's tccp-rbd. */
@@ -322,6 +341,7 @@ static const struct storage_driver pool_driver = {
     .open = pool_disk_open,
     .open_read_only = pool_disk_open_read_only,
     .snapshot = pool_disk_snapshot,
+    .check_space = pool_disk_check_space,
     .restore = pool_disk_restore,
     .write_record = pool_disk_write_record,
     .read_record = pool_disk_read_record,

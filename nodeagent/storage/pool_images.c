@@ -105,6 +105,28 @@ static int objects_delete(struct pool_session *session, const struct pool_image 
     return error;
 }
 
+/* --- space --- */
+
+bool pool_error_is_full(int error)
+{
+    return error == ENOSPC || error == EDQUOT;
+}
+
+int pool_space_stamp(struct pool_session *session)
+{
+    return pool_session_call(session,
+                             (struct pool_call){.kind = POOL_REQUEST_PUT, .name = POOL_PROBE_NAME});
+}
+
+int pool_space_probe(struct pool_session *session)
+{
+    const int error = pool_session_call(session, (struct pool_call){.kind = POOL_REQUEST_PUT,
+                                                                    .name = POOL_PROBE_NAME,
+                                                                    .data = view_string("?")});
+
+    return error ?: pool_space_stamp(session);
+}
+
 /* --- erasing and keeping --- */
 
 static int snapshots_remove(struct pool_session *session, const struct pool_image *image)

@@ -35,6 +35,16 @@ int pool_object_get(struct pool_session *session, const struct pool_image *image
 int pool_object_put(struct pool_session *session, const struct pool_image *image,
                     const char *suffix, struct view content);
 
+/* This object is empty, and its time says when a node last looked for space. */
+#define POOL_PROBE_NAME "tccp-space"
+
+bool pool_error_is_full(int error);
+/* Writes one byte and takes it back. Unlike Ceph's statistics, that also finds an exhausted quota.
+ */
+int pool_space_probe(struct pool_session *session);
+/* Sets the object's time. Once the object exists, this works in a full pool too. */
+int pool_space_stamp(struct pool_session *session);
+
 /* Removes it with its snapshots and objects. It need not exist. */
 int pool_image_erase(struct pool_session *session, const struct pool_image *image);
 /* Renames it into that area, under the first free number. With a snapshot, it stays, and a copy of

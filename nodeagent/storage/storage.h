@@ -90,8 +90,6 @@ struct storage_driver {
     /* The disk engine has the storage itself cut a running VM's snapshot, instead of copying into
      * the empty files that `open` has created under its number. */
     bool cuts_snapshots;
-    /* Deleted disks are erased early when space is short. */
-    bool displaces_deleted_disks;
     const struct storage_moves *moves; /* NULL: its disks are shared, and never move. */
 
     /* --- one disk --- */
@@ -106,6 +104,11 @@ struct storage_driver {
      * disk may have changed since. STATUS_BUSY: another node still has the disk. */
     WARN_UNUSED enum status (*snapshot)(const struct disk_place *place, uint64_t number,
                                         struct disk_copying *copying, struct refusal *ret_refusal);
+    /* Refuses with STORAGE_UNAVAILABLE if a restore of this open snapshot would run out of space.
+     * May be NULL. */
+    WARN_UNUSED enum status (*check_space)(const struct disk_place *place,
+                                           const struct disk_handle *snapshot,
+                                           struct refusal *ret_refusal);
     /* Replaces the disk's contents, unless the snapshot is missing. */
     WARN_UNUSED enum status (*restore)(const struct disk_place *place, uint64_t number,
                                        struct disk_copying *copying, struct refusal *ret_refusal);

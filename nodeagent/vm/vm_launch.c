@@ -231,6 +231,12 @@ void entry_does_not_run(struct vm_entry *entry, const char *error)
     }
 }
 
+/* The guest could never use that disk again, but a new start finds all that it has flushed. */
+static void on_disk_lost(void *argument, UNUSED enum status status, const char *error)
+{
+    entry_end(argument, RECORD_FAILED, "its disk failed when the guest was to resume: %s", error);
+}
+
 static void on_run(void *argument, enum status status, const char *error)
 {
     struct vm_entry *entry = argument;
@@ -249,6 +255,7 @@ static void on_run(void *argument, enum status status, const char *error)
         keys_drop(entry);
     }
     log_entry(entry, LOG_NOTICE, "vm-runs", "");
+    vm_check_disks(entry->qemu.handle, on_disk_lost, entry);
     entry_queries_open(entry);
     vms_tell_running(entry);
     disk_set_reconcile(entry->disks);

@@ -27,6 +27,15 @@ static void on_disk_event(void *argument, enum disk_event event, const char *det
     case DISK_EVENT_WRITABLE:
         entry_let_run(entry);
         return;
+    case DISK_EVENT_WAITS:
+        /* A guest whose memory exists only here waits without a limit. Its grant is applied again
+         * when it is repeated, and at each renewal. */
+        if (entry_has_unused_memory(entry)) {
+            entry_does_not_run(entry, detail);
+        } else {
+            (void)record_move(&entry->record, RECORD_REFUSED);
+        }
+        return;
     case DISK_EVENT_NOT_WRITABLE:
         entry_does_not_run(entry, detail);
         return;

@@ -108,9 +108,10 @@ static void fail(struct suspender *suspender, const char *why)
     entry_suspend_report_failure(entry);
 }
 
-static void fail_in_store(struct suspender *suspender, enum status status,
-                          const struct refusal *refusal)
+static void fail_in_store(struct suspender *suspender, const struct disk_answer *answer)
 {
+    const enum status status = answer->status != STATUS_OK ? answer->status : answer->copy.failure;
+    const struct refusal *refusal = answer->refusal;
     const struct refusal changed =
         refusal_make(REFUSAL_DISK_CHANGED, "its saved memory was changed or damaged");
 
@@ -121,6 +122,8 @@ static void fail_in_store(struct suspender *suspender, enum status status,
     } else if (status == STATUS_NOT_FOUND) {
         fail(suspender,
              "its disk holds none that fits this machine, this CPU and these data disks");
+    } else if ((status == STATUS_FULL || status == STATUS_IO) && answer->problem[0]) {
+        fail(suspender, answer->problem);
     } else if (status == STATUS_FULL) {
         fail(suspender, "the disk's directory is too full");
     } else {
@@ -163,7 +166,7 @@ static void store_ask(struct suspender *suspender, enum disk_request_kind kind, 
     struct disk_request request = {.kind = kind};
 
     if (!store) {
-        fail_in_store(suspender, STATUS_CLOSED, NULL);
+        fail_in_store(suspender, &(struct disk_answer){.status = STATUS_CLOSED});
     } else if (disk_request_has_label(kind) && !label_make(suspender, &request.label)) {
         fail(suspender, "a data disk cannot be flushed");
     } else {
@@ -193,7 +196,7 @@ static void on_sealed(void *argument, const struct disk_answer *answer)
     struct vm_entry *entry = suspender->entry;
 
     if (answer->status != STATUS_OK) {
-        fail_in_store(suspender, answer->status, answer->refusal);
+        fail_in_store(suspender, answer);
         return;
     }
     step_log(suspender, "memory-sealed");
@@ -286,9 +289,7 @@ static void on_store_status(void *argument, const struct disk_answer *answer)
 
     suspender->transfer = answer->copy;
     if (answer->status != STATUS_OK || answer->copy.state == DISK_COPY_FAILED) {
-        fail_in_store(suspender,
-                      answer->status != STATUS_OK ? answer->status : answer->copy.failure,
-                      answer->refusal);
+        fail_in_store(suspender, answer);
     } else if (answer->copy.state == DISK_COPY_ARRIVED ||
                (reports && suspender->task == SUSPENDER_SAVES)) {
         qemu_ask(suspender, "query-migrate", on_qemu_status);
@@ -323,7 +324,7 @@ static void on_store_began(void *argument, const struct disk_answer *answer)
     struct suspender *suspender = argument;
 
     if (answer->status != STATUS_OK) {
-        fail_in_store(suspender, answer->status, answer->refusal);
+        fail_in_store(suspender, answer);
         return;
     }
     suspender->script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);

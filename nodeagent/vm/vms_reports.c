@@ -165,8 +165,9 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
 static uint64_t own_capabilities(const struct vms *vms, const struct resources *resources)
 {
     const struct storage *shared = vms->config.shared_storage;
-    uint64_t set = resources->has_vtpm ? CAPABILITY_VTPM : 0;
+    uint64_t set = CAPABILITY_RESTORE_CHECKS;
 
+    set |= resources->has_vtpm ? CAPABILITY_VTPM : 0;
     set |= vms->cpu_probe ? CAPABILITY_CPU_CHECKS : 0;
     set |= shared && shared->driver->import ? CAPABILITY_CEPH_POOL : 0;
     if (vms->launcher && guest_format_has(resources->guest_version, FEATURE_SETUP)) {

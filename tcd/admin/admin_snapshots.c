@@ -7,6 +7,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/reconcile/disk/blank_disks.h"
+#include "tcd/reconcile/inventory/copy_requests.h"
 #include "tcd/reconcile/key/key_release.h"
 
 #include <stdio.h>
@@ -238,17 +239,72 @@ static enum status foresee_start(const struct admin_session *session, const stru
                   placement_reasons(registry, &demand, NULL, 0, false).text);
 }
 
+static void foresight_answer(struct admin_call *call)
+{
+    Tccp__Done done = TCCP__DONE__INIT;
+
+    admin_answer(call, &done.base);
+}
+
+static void snapshot_foreseen(void *argument, enum status status, const Tccp__CopyReply *reply)
+{
+    struct admin_call *call = argument;
+    char detail[CORE_DETAIL_LENGTH_MAX + 1];
+
+    if (status == STATUS_BUSY) {
+        admin_refuse_with(call, REFUSAL_DISK_UNREACHABLE,
+                          "its node has not checked the snapshot: try again, or stop the VM first");
+    } else if (status != STATUS_OK) {
+        admin_fail(call, status);
+    } else if (*reply->failure) {
+        node_text_copy(reply->failure, detail, sizeof detail);
+        admin_refuse_with(call, REFUSAL_WRONG_STATE, "it would not start again: %s", detail);
+    } else {
+        foresight_answer(call);
+    }
+}
+
+/* Only the VM's node can see whether the snapshot opens, and whether there is space for it. */
+static void foresee_snapshot(struct admin_call *call)
+{
+    const Tccp__VmSnapshotRestore *asked = call->request->vm_snapshot_restore;
+    const struct admin *admin = call->session->admin;
+    const struct disk *disk = admin_find_disk(call, asked->vm, asked->disk);
+    Tccp__CopyRequest request = TCCP__COPY_REQUEST__INIT;
+    Tccp__RestoreCheck check = TCCP__RESTORE_CHECK__INIT;
+    const struct vm_snapshot *snapshot;
+    const struct node *node;
+
+    if (!disk) {
+        return;
+    }
+    snapshot = snapshot_by_name(disk, asked->name);
+    node = registry_node(admin_registry(admin), disk->vm->owner.node);
+    if (!snapshot || !node || !node_has(node, CAPABILITY_RESTORE_CHECKS)) {
+        foresight_answer(call);
+        return;
+    }
+    check.disk = protobuf_data(digest_view(&disk->id));
+    check.snapshot = snapshot->number;
+    check.has_writes = snapshot->state.sequence != 0;
+    request.storage = protobuf_string(disk->storage);
+    request.restore = &check;
+    if (!copy_requests_send(admin->reconciler->copy_requests, node, &request, snapshot_foreseen,
+                            call)) {
+        snapshot_foreseen(call, STATUS_BUSY, NULL);
+    }
+}
+
 static void ticket_foreseen(void *argument, enum status status)
 {
     struct admin_call *call = argument;
-    Tccp__Done done = TCCP__DONE__INIT;
 
     if (status != STATUS_OK) {
         admin_refuse_with(call, REFUSAL_TICKET,
                           "it would not start again: the coordinator cannot open its ticket");
         return;
     }
-    admin_answer(call, &done.base);
+    foresee_snapshot(call);
 }
 
 static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *request)
@@ -266,7 +322,7 @@ static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *requ
         foresee_restore(disk, request->name, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else if (vm_has_ended(vm) || vm->stop_requested) {
-        ticket_foreseen(call, STATUS_OK); /* no start follows */
+        foresight_answer(call); /* no start follows */
     } else if (foresee_start(call->session, vm, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
     } else {

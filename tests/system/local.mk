@@ -178,6 +178,7 @@ check_PROGRAMS += tests/support/tools/storage_contract
 tests_support_tools_storage_contract_SOURCES = tests/unit/nodeagent/storage/test_contract.c
 tests_support_tools_storage_contract_LDADD = tests/support/libmemorystorage.a $(LINK_VMS) $(LINK_TEST)
 LONG_TESTS += %D%/disks/ceph_faults.bats %D%/disks/ceph_moves.bats %D%/demo/quickstart_ceph.bats
+LONG_TESTS += %D%/disks/ceph_full.bats %D%/disks/full_drive.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.

@@ -431,9 +431,20 @@ static enum status run_do(struct disk_layer *layer, const struct disk_state *com
     return empty_image_write(layer);
 }
 
+/* This asks the files themselves, because the store may answer from memory. */
+static void files_probe(struct disk_layer *layer)
+{
+    _Alignas(STORE_BLOCK_SIZE) uint8_t block[STORE_BLOCK_SIZE];
+
+    (void)outcome_keep(
+        layer, ACCESS_READ, 0,
+        layer->files.read(layer->files.argument, STORE_FILE_TREE, 0, block, sizeof block));
+}
+
 enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *run,
                            const uint8_t salt[STORE_SALT_SIZE], struct disk_reply *reply)
 {
+    const bool opens_files = layer->writer < run->state.writer || layer->is_closed;
     enum status status;
 
     if (run->state.writer == 0) {
@@ -448,6 +459,9 @@ enum status disk_layer_run(struct disk_layer *layer, const struct disk_request *
     layer->may_write = layer->has_run = true;
     store_keep_reserve(layer->store, layer->has_tpm);
     layer->problem.text = NULL;
+    if (!opens_files) {
+        files_probe(layer);
+    }
     reply->state = store_state(layer->store);
     return STATUS_OK;
 }

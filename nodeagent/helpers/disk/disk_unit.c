@@ -370,7 +370,7 @@ void disk_unit_tell(struct disk_unit *unit, struct disk_reply *reply)
     if (reply->copy.state == DISK_COPY_NONE) {
         reply->copy = unit->copier.copy;
     }
-    if (*problem) {
+    if (*problem || reply->status != STATUS_OK || reply->copy.state == DISK_COPY_FAILED) {
         problem = disk_files_problem(&unit->files) ?: problem;
     }
     (void)snprintf(reply->problem, sizeof reply->problem, "%s", problem);

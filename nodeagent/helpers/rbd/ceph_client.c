@@ -90,7 +90,30 @@ static int image_create(const struct ceph_client *client, const char *name)
     const int result = rbd_create4(client->pool, name, store_image_size_for(0), options);
 
     rbd_image_options_destroy(options);
+    /* librbd needs this object to remove an image, and could not create it in a full pool. */
+    if (result == 0) {
+        (void)rados_append(client->pool, "rbd_trash", "", 0);
+    }
     return result;
+}
+
+/* If librbd lacks the space to move the image into its trash, it removes nothing and reports
+ * success. Shrinking the image then frees its space, and the caller has to try again. */
+static int image_remove(const struct ceph_client *client, const char *name)
+{
+    rbd_image_t image;
+    int result = rbd_remove(client->pool, name);
+
+    if (result != 0) {
+        return result;
+    }
+    result = rbd_open(client->pool, name, &image, NULL);
+    if (result != 0) {
+        return result == -ENOENT ? 0 : result;
+    }
+    result = rbd_resize(image, 0);
+    (void)rbd_close(image);
+    return result ?: -ENOSPC;
 }
 
 static int compare_names(const void *left, const void *right)
@@ -162,7 +185,7 @@ int ceph_client_do(const struct ceph_client *client, const struct pool_request *
                        call_data(client));
         return rbd_rename(client->pool, request->name, other.text);
     case POOL_REQUEST_REMOVE:
-        return rbd_remove(client->pool, request->name);
+        return image_remove(client, request->name);
     case POOL_REQUEST_LIST:
         return images_list(client, request->name, &reply->values[0]);
     case POOL_REQUEST_GET:

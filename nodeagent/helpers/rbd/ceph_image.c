@@ -62,11 +62,17 @@ static int safety_check(rbd_image_t handle)
     return is_safe ? 0 : -EMEDIUMTYPE;
 }
 
+/* Release 0.4 could take a snapshot that lacks its object map (see snapshot_create()). librbd
+ * cannot open that directly, but it can switch to it, and its data is whole. */
+static int snapshot_select(rbd_image_t handle, uint64_t number)
+{
+    return number == 0 ? 0 : rbd_snap_set(handle, snapshot_name(number).text);
+}
+
 int ceph_image_open(const struct ceph_client *client, const struct pool_request *request,
                     struct ceph_image **ret_image)
 {
     const bool writes = request->kind == POOL_REQUEST_OPEN;
-    const struct pool_name snapshot = snapshot_name(request->number);
     struct ceph_image *image = calloc(1, sizeof *image);
     int result;
 
@@ -75,11 +81,14 @@ int ceph_image_open(const struct ceph_client *client, const struct pool_request 
     }
     image->client = client;
     memcpy(image->name, request->name, sizeof image->name);
-    result = writes ? rbd_open(client->pool, image->name, &image->handle, NULL)
-                    : rbd_open_read_only(client->pool, image->name, &image->handle,
-                                         request->number != 0 ? snapshot.text : NULL);
-    if (result == 0 && writes && (result = safety_check(image->handle)) != 0) {
-        (void)rbd_close(image->handle);
+    result =
+        (writes ? rbd_open : rbd_open_read_only)(client->pool, image->name, &image->handle, NULL);
+    if (result == 0) {
+        result =
+            writes ? safety_check(image->handle) : snapshot_select(image->handle, request->number);
+        if (result != 0) {
+            (void)rbd_close(image->handle);
+        }
     }
     if (result == 0) {
         *ret_image = image;
@@ -335,6 +344,25 @@ static int snapshots_list(const struct ceph_image *image, struct pool_reply *rep
     return 0;
 }
 
+/* In a full pool, librbd cannot write the snapshot's object map, and still reports success. */
+static int snapshot_create(const struct ceph_image *image, const char *name)
+{
+    rbd_image_t snapshot;
+    /* The engine has stopped writing, so no other client has to be asked to do so. */
+    int result = rbd_snap_create2(image->handle, name, RBD_SNAP_CREATE_SKIP_QUIESCE, on_progress,
+                                  &(struct pool_progress){0});
+
+    if (result != 0) {
+        return result;
+    }
+    result = rbd_open_read_only(image->client->pool, image->name, &snapshot, name);
+    if (result == 0) {
+        return rbd_close(snapshot);
+    }
+    (void)rbd_snap_remove(image->handle, name);
+    return result == -ENOENT ? -ENOSPC : result;
+}
+
 static int image_copy_to(const struct ceph_image *image, const char *name)
 {
     rbd_image_options_t options = ceph_client_image_options();
@@ -363,11 +391,7 @@ int ceph_image_do(struct ceph_image *image, const struct pool_request *request,
     case POOL_REQUEST_UNLOCK:
         return image_unlock(image);
     case POOL_REQUEST_SNAPSHOT:
-        /* The engine has stopped writing, so no other client has to be asked to do so. */
-        return image->is_locked
-                   ? rbd_snap_create2(image->handle, snapshot.text, RBD_SNAP_CREATE_SKIP_QUIESCE,
-                                      on_progress, &(struct pool_progress){0})
-                   : -ENOLCK;
+        return image->is_locked ? snapshot_create(image, snapshot.text) : -ENOLCK;
     case POOL_REQUEST_MEASURE:
         return image_measure(image, reply);
     case POOL_REQUEST_SNAPSHOTS:

@@ -205,12 +205,11 @@ static unsigned home_of(const struct disk *disk)
     return disk_is_local(disk) ? node_number(disk->node) : POOL;
 }
 
-/* A full drive erases deleted disks to make room, but the pool never does. */
+/* Full storage erases deleted disks to make room. */
 static void kept_disks_displace(void)
 {
     for (unsigned i = 0; i < DISK_COUNT; i++) {
-        if (oracle.disks[i].is_kept && home_of(recorded_disk(i)) != POOL &&
-            oracle.was_full[home_of(recorded_disk(i))]) {
+        if (oracle.disks[i].is_kept && oracle.was_full[home_of(recorded_disk(i))]) {
             disk_give_up(i);
         }
     }

@@ -670,8 +670,7 @@ static void memory_log_check(UNUSED const struct storage *storage, UNUSED enum s
 struct memory_storage *memory_storage_new(bool is_shared)
 {
     static const struct storage_moves moves = {memory_mark, memory_find_mark, memory_install};
-    static const struct storage_driver local = {
-        .displaces_deleted_disks = true, .moves = &moves, MEMORY_OPERATIONS};
+    static const struct storage_driver local = {.moves = &moves, MEMORY_OPERATIONS};
     static const struct storage_driver shared = {.import = memory_import, MEMORY_OPERATIONS};
     struct memory_storage *memory = calloc(1, sizeof *memory);
 

@@ -189,17 +189,11 @@ uses_less_than() {
     pool rbd config image remove "$(vm_id db)" rbd_cache
 }
 
-@test "a disk that is deleted in a full pool is kept and listed, and its owner rescues it through the coordinator" {
+@test "a deleted disk is kept and listed, and its owner rescues it through the coordinator" {
     local image
 
     image=$(vm_id db)
-    ceph_full_at 0.0001
-    eventually 60 osd0 -- pool_is_full
     customer vm delete db --yes
-    eventually 60 n1 n2 -- grep -qs "files-not-removed vm=${image:0:8}" "$run/n1.log" "$run/n2.log"
-    ceph_full_at 0.95
-    eventually 60 osd0 -- refute pool_is_full
-    pool_is_usable
     eventually 90 n1 n2 -- pool rbd info "deleted.0.$image"
     customer vm disk copies | grep deleted
     customer vm rescue --from-nodes db --image image --out rescued

@@ -131,6 +131,13 @@ snapshots_are() {
     [ "$(customer vm snapshot list web -o json | jq -r '[.[] | .name + " " + .state] | join(", ")')" = "$1" ]
 }
 
+# fails_with TEXT COMMAND...
+fails_with() {
+    run ! "${@:2}"
+    echo "$output"
+    [[ $output == *"$1"* ]]
+}
+
 # refused_as EXIT_CODE NAME: no guest has run.
 refused_as() {
     local granted

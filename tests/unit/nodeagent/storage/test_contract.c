@@ -12,6 +12,7 @@
 #include "nodeagent/storage/directory_driver.h"
 #include "nodeagent/storage/disk_disposal.h"
 #include "nodeagent/storage/pool_disks.h"
+#include "nodeagent/storage/restore_check.h"
 #include "tests/support/disk/memory_storage.h"
 
 #include <stdlib.h>
@@ -341,6 +342,14 @@ CONTRACT(a_repeated_snapshot_keeps_its_first_contents)
     snapshot_write(place, 7, 'b');
     assert_int_equal(letter_of(place, 7), 'a');
     assert_int_equal(letter_of(place, 0), 'b');
+}
+
+CONTRACT(a_snapshot_that_is_missing_or_has_no_head_fails_the_check_before_a_restore)
+{
+    snapshot_write(place, 7, 'a');
+    assert_refusal(restore_check(place, 8, false, &refusal), REFUSAL_DISK_MISSING);
+    assert_refusal(restore_check(place, 7, true, &refusal), REFUSAL_DISK_MISSING);
+    assert_ok(restore_check(place, 7, false, &refusal));
 }
 
 CONTRACT(a_restore_that_is_refused_or_cancelled_leaves_the_disk)
