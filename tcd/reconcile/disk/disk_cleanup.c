@@ -42,8 +42,10 @@ static uint64_t listed_writer(const struct disk_cleanup *cleanup, const struct d
     for (const struct listed_copy *copy = disk_listings_find(cleanup->listings, &disk->id); copy;
          copy = copy->next) {
         if (copy->place->node == disk->node && copy->stored.area == COPY_AREA_LIVE) {
-            /* The file that names the writer may be missing. */
-            return copy->stored.writer != 0 ? copy->stored.writer : recorded_writer;
+            /* The file that names the writer may be missing. A writer that the state has forgotten
+             * need not have continued the stale copy. */
+            return copy->stored.writer != 0 ? min_u64(copy->stored.writer, recorded_writer)
+                                            : recorded_writer;
         }
     }
     return 0;

@@ -160,10 +160,10 @@ TEST(the_copy_is_set_aside_if_the_disks_node_was_revoked)
     assert_erases_up_to(0);
 }
 
-TEST(the_listed_writer_counts_and_not_the_recorded_one)
+TEST(a_writer_that_the_state_has_forgotten_makes_no_other_one_obsolete)
 {
-    home_lists(COPY_AREA_LIVE, data()->state.writer + 1, "");
-    assert_erases_up_to(data()->state.writer + 1);
+    home_lists(COPY_AREA_LIVE, data()->state.writer + 2, "");
+    assert_erases_up_to(data()->state.writer);
 }
 
 TEST(a_listing_from_before_the_move_proves_nothing)
