@@ -52,19 +52,22 @@ void memory_load(struct world *world, const struct message *order)
     const struct memory_image *image = &folder_of(world, order->to, order->vm)->disk.memory;
     bool fits = image->generation != 0 &&
                 (image->generation == order->saved_generation || world->broken.no_label);
+    bool is_turned_back = false; /* A data disk can still open then, but no longer fits. */
 
     if (copy->state == COPY_ABSENT) {
         return;
     }
     for (unsigned part = 1; part < PART_MAX; part++) {
         fits &= copy->stores[part].state.chain == image->chains[part];
+        is_turned_back |=
+            order->parts[part].is_there && world->is_turned_back[disk_number(order->vm, part)];
     }
     if (fits && (order->must_resume || world->broken.no_label)) {
         copy->loaded_run = image->run;
     } else if (fits) {
         copy_end(copy, STOP_FAILED, image->generation);
     } else if (order->must_resume) {
-        if (oracle_is_current(world, order, 0)) {
+        if (!is_turned_back && oracle_is_current(world, order, 0)) {
             world_fail(world, "VM %u has lost its saved memory, although its disks opened",
                        order->vm);
         }
