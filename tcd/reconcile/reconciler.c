@@ -212,6 +212,14 @@ void reconciler_visit(struct reconciler *reconciler, const struct digest *vm_id)
     }
 }
 
+void reconciler_applied(struct reconciler *reconciler, const struct command *command,
+                        const struct outcome *outcome)
+{
+    if (outcome->verdict == REFUSAL_NONE && !outcome->repeated) {
+        rollback_claims_applied(reconciler->claims, command);
+    }
+}
+
 static void visit_now(void *reconciler, const struct digest *vm)
 {
     reconciler_visit(reconciler, vm);
@@ -388,6 +396,7 @@ static void parts_clear(struct reconciler *reconciler, enum status status)
     host_reports_clear(reconciler->hosts, status);
     image_search_clear(reconciler->images, status);
     vm_search_clear(reconciler->search);
+    rollback_claims_clear(reconciler->claims);
 }
 
 void reconciler_reset(struct reconciler *reconciler, uint64_t now_ms)

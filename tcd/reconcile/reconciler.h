@@ -67,6 +67,9 @@ struct node_vm_callbacks reconciler_callbacks(struct reconciler *reconciler);
 void reconciler_tick(struct reconciler *reconciler, uint64_t now_ms);
 /* The same for one VM, at once, after a decision about it was committed. */
 void reconciler_visit(struct reconciler *reconciler, const struct digest *vm_id);
+/* Called for each command that is applied while this member is Raft's leader. */
+void reconciler_applied(struct reconciler *reconciler, const struct command *command,
+                        const struct outcome *outcome);
 /* Forgets everything, because this member has gained or lost the leadership. */
 void reconciler_reset(struct reconciler *reconciler, uint64_t now_ms);
 

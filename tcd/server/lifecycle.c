@@ -308,6 +308,9 @@ static void on_applied(void *argument, const struct command *command, const stru
                   (unsigned long long)command->handed_over.epoch);
     }
     refusals_applied(tcd->refusals, tcd_registry(tcd), command, outcome);
+    if (tcd->reconciler && replica && replica_is_leader(replica)) {
+        reconciler_applied(tcd->reconciler, command, outcome);
+    }
     if (tcd->node_server) {
         node_server_applied(tcd->node_server, command, outcome);
     }

@@ -41,7 +41,7 @@ static uint64_t known_generation(const struct vm *vm)
 
 /* --- which copy --- */
 
-static bool is_bound_elsewhere(const struct vm *vm, uint64_t node)
+bool recovery_binds_elsewhere(const struct vm *vm, uint64_t node)
 {
     return vm_disk_is_local(vm) && !vm->policy.may_migrate && vm->forgotten_policy_number == 0 &&
            node != vm->disk.node;
@@ -59,7 +59,8 @@ static uint64_t rank_of(const struct vm *vm, const struct sighting *sighting)
     const uint64_t claim = claim_of(sighting);
 
     /* A copy would ruin a shared disk that a later start has written to. */
-    if (is_bound_elsewhere(vm, sighting->node) || sighting->disk_writer > sighting->generation) {
+    if (recovery_binds_elsewhere(vm, sighting->node) ||
+        sighting->disk_writer > sighting->generation) {
         return 0;
     }
     if (claim > known_generation(vm) && era_of(claim) <= ERA_MAX) {
@@ -310,7 +311,7 @@ enum refusal_code recovery_locate(struct registry *registry, const struct comman
     if (is_found && !node_find(registry, command->vm.node)) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "no such node");
     }
-    if (is_found && is_bound_elsewhere(vm, command->vm.node)) {
+    if (is_found && recovery_binds_elsewhere(vm, command->vm.node)) {
         return state_refuse(registry, REFUSAL_NO_PLACEMENT, "its disk lies on another node");
     }
     state = is_found ? vm_find(registry, vm, command) : vm_miss(vm);

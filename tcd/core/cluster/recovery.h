@@ -16,6 +16,9 @@ bool recovery_doubts(const struct registry *registry, const struct vm *vm);
 /* ... or no copy was found so far that could go on, and one may still turn up. */
 bool recovery_seeks(const struct registry *registry, const struct vm *vm);
 
+/* Whether the VM has a local disk on another node, which no forgotten migration can have moved. */
+bool recovery_binds_elsewhere(const struct vm *vm, uint64_t node);
+
 /* A copy of a VM, as its node's inventory has it. */
 struct sighting {
     uint64_t node;

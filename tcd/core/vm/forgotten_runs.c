@@ -22,18 +22,34 @@
 
 #define PHRASE_ROLLED_BACK "the coordinator was rolled back"
 
+/* Skipping ends in the middle of an era, so that no node can push a number into the next one. */
+static bool may_skip_to(uint64_t generation)
+{
+    return generation % ERA_SPAN < ERA_SPAN / 2;
+}
+
 /* After a recovery, the search for the VM decides instead. */
 static bool is_within_reach(const struct registry *registry, const struct vm *vm,
                             uint64_t generation)
 {
     return registry_level(registry) >= LEVEL_FORGOTTEN_RUNS && vm->state != VM_DELETED &&
            !recovery_seeks(registry, vm) && era_of(generation) == era_of(vm->generation) &&
-           generation <= vm->generation + FORGOTTEN_STEP_MAX;
+           generation <= vm->generation + FORGOTTEN_STEP_MAX && may_skip_to(generation);
 }
 
 bool forgotten_generation(const struct registry *registry, const struct vm *vm, uint64_t generation)
 {
     return generation > vm->generation && is_within_reach(registry, vm, generation);
+}
+
+bool forgotten_run(const struct registry *registry, const struct vm *vm,
+                   const struct recalled_run *run)
+{
+    const bool is_reused = !run->runs && run->precedes_start && vm->state == VM_LAUNCHING &&
+                           run->generation == vm->generation;
+
+    return (run->generation > vm->generation || is_reused) &&
+           is_within_reach(registry, vm, run->generation);
 }
 
 /* A lost VM may have been moved past the grant by the report of the node that it had left. */
@@ -53,6 +69,14 @@ bool forgotten_request(const struct registry *registry, uint64_t seen, uint64_t 
            seen <= floor + ERA_SPAN / 2;
 }
 
+bool forgotten_run_fits(const struct vm *vm, const struct node *node)
+{
+    if (vm_disk_is_local(vm)) {
+        return !recovery_binds_elsewhere(vm, node->id);
+    }
+    return !vm_disk_lasts(vm) || strcmp(node->host.storage, vm->disk.storage) == 0;
+}
+
 /* --- VM_RUN_RECALLED --- */
 
 static bool is_recallable(const struct registry *registry, const struct vm *vm,
@@ -63,9 +87,10 @@ static bool is_recallable(const struct registry *registry, const struct vm *vm,
     if (run->grant_generation != 0) {
         return run->runs && forgotten_grant(registry, vm, run->grant_generation) &&
                is_within_reach(registry, vm, run->generation) &&
-               rollback_suspected_s(registry, &vm->disk) != 0 && (is_home || vm_has_ended(vm));
+               rollback_suspected_s(registry, &vm->disk) != 0 &&
+               (is_home || (vm_has_ended(vm) && forgotten_run_fits(vm, node)));
     }
-    return is_home && forgotten_generation(registry, vm, run->generation) &&
+    return is_home && forgotten_run(registry, vm, run) &&
            (run->runs ? vm->state != VM_STOPPED : !vm_has_ended(vm));
 }
 
@@ -78,7 +103,7 @@ static void history_skip(struct registry *registry, struct vm *vm, const struct 
     for (unsigned i = 0; i < vm->disk_count; i++) {
         leftovers_forget(registry, vm->disks[i]);
         /* The writers of a data disk have numbers of their own, which the node does not list. */
-        if (vm->disks[i]->is_data) {
+        if (vm->disks[i]->is_data && may_skip_to(vm->disks[i]->generation)) {
             vm->disks[i]->generation += FORGOTTEN_STEP_MAX;
         }
     }
@@ -115,10 +140,14 @@ static void run_adopt(struct registry *registry, struct vm *vm, const struct nod
 
 static void run_end(struct registry *registry, struct vm *vm)
 {
-    vm->stop_requested = false;
+    const bool was_to_stop = TAKE(vm->stop_requested);
+
     vm_explain(vm, PHRASE_ROLLED_BACK ", and has forgotten how the VM ended or left its node");
     if (suspension_is_saved(vm)) {
         vm->suspension.wake = WAKE_ON_REQUEST;
+        vm_decide_stopped(registry, vm);
+    } else if (was_to_stop) {
+        suspension_discard(vm);
         vm_decide_stopped(registry, vm);
     } else {
         suspension_discard(vm);

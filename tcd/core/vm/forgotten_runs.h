@@ -21,9 +21,14 @@ enum { FORGOTTEN_STEP_MAX = 1 << 16 };
 /* Whether the state has yet to reach this generation of the VM. */
 bool forgotten_generation(const struct registry *registry, const struct vm *vm,
                           uint64_t generation);
+/* The same for a run, which also counts if a later start has reused its generation. */
+bool forgotten_run(const struct registry *registry, const struct vm *vm,
+                   const struct recalled_run *run);
 /* Whether a genuine grant of this generation is unknown to the state, and no stop or start has
  * superseded it since. */
 bool forgotten_grant(const struct registry *registry, const struct vm *vm, uint64_t generation);
+/* Whether the VM's disks can have got to this node. */
+bool forgotten_run_fits(const struct vm *vm, const struct node *node);
 /* Whether the state has yet to reach this number of a firewall or a reboot. */
 bool forgotten_request(const struct registry *registry, uint64_t seen, uint64_t recorded);
 

@@ -31,6 +31,7 @@ struct claim {
 
 struct claim_record {
     struct digest vm;
+    bool is_superseded; /* This leader has stopped the VM, restored it, or let it run. */
     size_t count;
     struct claim *claims; /* one for each registration */
 };
@@ -39,6 +40,7 @@ struct rollback_claims {
     struct reconcile_context *context;
     struct listed_copies *copies;
     struct record_map *records;
+    bool has_suspected; /* This leader has recorded a suspicion. */
     uint64_t suspected_ms;
 };
 
@@ -58,6 +60,24 @@ struct rollback_claims *rollback_claims_new(struct reconcile_context *context,
     return claims;
 }
 
+void rollback_claims_clear(struct rollback_claims *claims)
+{
+    claims->has_suspected = false;
+}
+
+void rollback_claims_applied(struct rollback_claims *claims, const struct command *command)
+{
+    if (command->kind == COMMAND_ROLLBACK_SUSPECTED) {
+        claims->has_suspected = true;
+    } else if (command->kind == COMMAND_VM_STOP_REQUESTED ||
+               command->kind == COMMAND_SNAPSHOT_RESTORED ||
+               command->kind == COMMAND_GRANT_ISSUED) {
+        struct claim_record *record = record_map_get(claims->records, &command->vm.vm);
+
+        record->is_superseded = true;
+    }
+}
+
 /* --- from the nodes --- */
 
 static void claim_store(struct rollback_claims *claims, const struct vm *vm,
@@ -75,9 +95,12 @@ static void claim_store(struct rollback_claims *claims, const struct vm *vm,
     if (at == record->count) {
         record->claims = reallocarray(record->claims, ++record->count, sizeof *record->claims);
         ASSERT(record->claims);
+        record->claims[at].proposed_ms = 0;
     }
     run.precedes_start = vm_has_ended(vm) || vm->owner.node != node->id;
-    record->claims[at] = (struct claim){.registration = node->registration.id, .run = run};
+    record->claims[at] = (struct claim){.registration = node->registration.id,
+                                        .run = run,
+                                        .proposed_ms = record->claims[at].proposed_ms};
 }
 
 /* Returns the generation of the instance's grant if that is genuine and forgotten, or else 0. */
@@ -190,10 +213,28 @@ static void instance_shut_down(struct reconcile_context *context, const struct v
     }
 }
 
+/* An instance on the VM's own node can also go on without a forgotten grant, unless the VM is
+ * stopped, or is to start anew after a stop or a restore. */
+static bool may_continue(const struct vm *vm, const struct node *node,
+                         const struct recalled_run *run, bool is_superseded)
+{
+    if (placement_allows(node, &vm->policy) != REFUSAL_NONE) {
+        return false;
+    }
+    if (vm->owner.node != node->id) {
+        return run->grant_generation != 0 && !is_superseded && forgotten_run_fits(vm, node);
+    }
+    if (is_superseded) {
+        return vm->state != VM_STOPPED && vm->state != VM_LAUNCHING;
+    }
+    return run->grant_generation != 0 || vm->state != VM_STOPPED;
+}
+
 enum claim_step { CLAIM_DROP, CLAIM_REST, CLAIM_WAIT, CLAIM_PROPOSE };
 
 static enum claim_step claim_advance(struct rollback_claims *claims, const struct vm *vm,
-                                     const struct node *node, struct claim *claim)
+                                     const struct node *node, struct claim *claim,
+                                     bool is_superseded)
 {
     const struct registry *registry = context_registry(claims->context);
     const bool is_home = vm->owner.node == node->id;
@@ -201,16 +242,15 @@ static enum claim_step claim_advance(struct rollback_claims *claims, const struc
 
     if (!forgotten_grant(registry, vm, run->grant_generation)) {
         run->grant_generation = 0;
-        if (!forgotten_generation(registry, vm, run->generation)) {
+        if (!forgotten_run(registry, vm, run)) {
             return CLAIM_DROP;
         }
-    } else if (rollback_suspected_s(registry, &vm->disk) == 0) {
+    } else if (!claims->has_suspected || rollback_suspected_s(registry, &vm->disk) == 0) {
         suspicion_propose(claims);
         return CLAIM_WAIT;
     }
-    if (run->runs && ((run->grant_generation == 0 && (!is_home || vm->state == VM_STOPPED)) ||
-                      placement_allows(node, &vm->policy) != REFUSAL_NONE ||
-                      has_rival(claims->context, vm, claim))) {
+    if (run->runs &&
+        (!may_continue(vm, node, run, is_superseded) || has_rival(claims->context, vm, claim))) {
         claim->is_stopping = true;
         run->runs = false;
         run->grant_generation = 0;
@@ -239,7 +279,8 @@ bool rollback_claims_reconcile(struct rollback_claims *claims, const struct vm *
         const struct node *node =
             registry_node_by_registration(context_registry(context), claim->registration);
         const bool is_live = node && node->registration.live;
-        const enum claim_step step = is_live ? claim_advance(claims, vm, node, claim) : CLAIM_DROP;
+        const enum claim_step step =
+            is_live ? claim_advance(claims, vm, node, claim, record->is_superseded) : CLAIM_DROP;
 
         is_busy |= step != CLAIM_REST;
         /* Both of these can visit the VM again, and change the record. */

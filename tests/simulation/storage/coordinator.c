@@ -67,6 +67,9 @@ const struct outcome *coordinator_commit(struct command command)
     command.time_s = now_s();
     if (registry_apply(core.registry, &command, &core.outcome) == REFUSAL_NONE) {
         oracle_committed(&command);
+        if (leader.reconciler && !leader.follows) {
+            reconciler_applied(leader.reconciler, &command, &core.outcome);
+        }
     } else {
         trace("%s is refused: %s", command_kind_name(command.kind), core.outcome.detail);
     }

@@ -37,6 +37,7 @@ void leader_commit(const struct leader *leader, struct command *command, proposa
                    void *argument)
 {
     (void)fixture_do(leader->core, command);
+    reconciler_applied(leader->reconciler, command, &leader->core->outcome);
     done(argument, STATUS_OK, &leader->core->outcome);
 }
 

@@ -1,6 +1,8 @@
 /* The state's own checks when it catches up with a node after a rollback. */
+#include "lib/perimeter/era.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/forgotten_runs.h"
+#include "tests/support/cluster/leader_fixture.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
 TESTS_HAVE(.before_each = start, .after_each = stop);
@@ -37,6 +39,26 @@ TEST(a_running_vm_stays_on_its_node)
     run_on(SHARING);
     suspect_rollback();
     assert_verdict(recalled(SHARING + 1, true), "wrong-state");
+}
+
+TEST(a_vm_goes_only_to_a_node_that_can_have_its_disks)
+{
+    run_on(SHARING);
+    stop_cleanly();
+    suspect_rollback();
+    assert_verdict(recalled(ALONE, true), "wrong-state");
+    assert_verdict(recalled(ELSEWHERE, true), "wrong-state");
+    assert_done(recalled(ALSO_SHARING, true));
+}
+
+TEST(no_node_pushes_a_generation_into_the_next_era)
+{
+    run_with_data_on(SHARING);
+    ((struct disk *)editable(data()))->generation = ERA_SPAN / 2;
+    assert_done(recalled(SHARING, false));
+    assert_int_equal(data()->generation, ERA_SPAN / 2);
+    assert_false(forgotten_generation(fixture.registry, &(struct vm){.generation = ERA_SPAN / 2},
+                                      ERA_SPAN / 2 + 1));
 }
 
 TEST(a_forgotten_writer_continues_all_disks_but_cannot_set_them_back)

@@ -19,6 +19,7 @@ static struct world {
     struct leader leader;
     uint64_t now_ms;
     uint64_t stopped; /* the registration that was last told to shut the VM down */
+    bool may_destroy;
 } world;
 
 static enum status on_send(uint64_t registration, Tccp__NodeMessageKind kind, struct view payload)
@@ -26,7 +27,10 @@ static enum status on_send(uint64_t registration, Tccp__NodeMessageKind kind, st
     if (kind == TCCP__NODE_MESSAGE_KIND__VM_COMMAND) {
         Tccp__VmCommand *command = tccp__vm_command__unpack(NULL, payload.size, payload.data);
 
-        assert_int_not_equal(command->action, TCCP__VM_ACTION__VM_ACTION_DESTROY);
+        if (command->action == TCCP__VM_ACTION__VM_ACTION_DESTROY) {
+            assert_true(world.may_destroy);
+            world.stopped = registration;
+        }
         if (command->action == TCCP__VM_ACTION__VM_ACTION_STOP && command->grace_ms > 0) {
             world.stopped = registration;
         }
@@ -218,16 +222,89 @@ TEST(a_forgotten_migration_is_followed_if_its_destination_reports_first)
     assert_adopted_on(OTHER);
 }
 
-TEST(a_start_skips_the_generations_that_its_node_has_seen)
+static void assert_applied(UNUSED void *argument, UNUSED enum status status,
+                           const struct outcome *outcome)
+{
+    assert_int_equal(outcome->verdict, REFUSAL_NONE);
+}
+
+static void stop_is_requested(void)
+{
+    struct command stop = fixture_vm_command(&world.core, COMMAND_VM_STOP_REQUESTED, VM);
+
+    stop.actor = fixture_key_id(FIXTURE_OPERATOR);
+    leader_commit(&world.leader, &stop, assert_applied, NULL);
+}
+
+static void assert_shut_down_on(unsigned node)
+{
+    assert_int_equal(world.stopped, registration_of(node));
+    assert_int_equal(vm()->state, VM_STOPPED);
+}
+
+TEST(a_stop_after_the_rollback_is_not_undone_by_another_node)
+{
+    stop_is_requested();
+    reports_end(HOME, vm()->generation);
+    lists_instance(OTHER, GENUINE);
+    assert_shut_down_on(OTHER);
+    assert_true(is_suspected());
+}
+
+TEST(a_stop_after_the_rollback_is_not_undone_by_the_node_of_the_vm)
+{
+    stop_is_requested();
+    reports_end(HOME, vm()->generation);
+    lists_instance(HOME, GENUINE);
+    assert_shut_down_on(HOME);
+}
+
+TEST(a_stop_under_way_also_ends_a_vm_whose_migration_was_forgotten)
+{
+    stop_is_requested();
+    reports_end(HOME, LOST_GENERATION);
+    world.may_destroy = true; /* The stop has passed its generation, as for any stale copy. */
+    lists_instance(OTHER, GENUINE);
+    assert_shut_down_on(OTHER);
+}
+
+TEST(a_second_rollback_is_recorded_too)
+{
+    struct command suspicion = {.kind = COMMAND_ROLLBACK_SUSPECTED};
+    uint64_t first_s;
+
+    leader_commit(&world.leader, &suspicion, assert_applied, NULL);
+    first_s = rollback_suspected_s(world.core.registry, &vm()->disk);
+    reports_end(HOME, vm()->generation);
+    reconciler_reset(world.leader.reconciler, world.now_ms);
+    lists_instance(OTHER, GENUINE);
+    assert_adopted_on(OTHER);
+    assert_true(rollback_suspected_s(world.core.registry, &vm()->disk) > first_s);
+}
+
+/* The VM is stopped, and another node has seen it end so many generations later. */
+static void assert_start_skips(uint64_t lead)
 {
     struct command start;
+    uint64_t seen;
 
     reports_end(HOME, vm()->generation);
-    reports_end(OTHER, LOST_GENERATION);
+    seen = vm()->generation + lead;
+    reports_end(OTHER, seen);
     start = fixture_vm_command_at(&world.core, COMMAND_RESTART_AUTHORIZED, VM, OTHER);
     start.actor = fixture_key_id(FIXTURE_OPERATOR);
     fixture_must(&world.core, start);
-    pass(2);
+    pass(3);
     assert_int_equal(vm()->state, VM_LAUNCHING);
-    assert_true(vm()->start_generation > LOST_GENERATION);
+    assert_int_equal(vm()->start_generation, seen + 1);
+}
+
+TEST(a_start_skips_the_generations_that_its_node_has_seen)
+{
+    assert_start_skips(5);
+}
+
+TEST(a_start_does_not_reuse_the_generation_of_a_forgotten_one)
+{
+    assert_start_skips(1);
 }
