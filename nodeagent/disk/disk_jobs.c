@@ -295,6 +295,7 @@ static void job_done(void *argument)
         next = waiting->next;
         if (waiting->is_waiting && !atomic_load(&waiting->is_cancelled) &&
             make_way(jobs, waiting)) {
+            ASSERT(waiting->jobs == jobs); /* A job that cannot run leaves this list. */
             waiting->is_waiting = false;
             (void)disk_job_run(waiting);
         }

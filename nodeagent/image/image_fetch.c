@@ -127,6 +127,7 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
 {
     const struct disk_place place = {.storage = order->disk_storage, .disk = order->vm};
 
+    ASSERT(has_persistent_disk(order));
     if (order->move_generation != 0) {
         TRY(disk_make_way(&place, ret_refusal));
     }

@@ -313,18 +313,18 @@ static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *requ
                                   ? admin_find_disk(call, request->vm, request->disk)
                                   : NULL;
     const struct vm *vm = disk ? disk->vm : NULL;
+    const bool start_follows = disk && !vm_has_ended(vm) && !vm->stop_requested;
     struct refusal refusal;
 
     if (!disk) {
         return;
     }
     if (name_check(disk, request->name, request->number, &refusal) != STATUS_OK ||
-        foresee_restore(disk, request->name, &refusal) != STATUS_OK) {
+        foresee_restore(disk, request->name, &refusal) != STATUS_OK ||
+        (start_follows && foresee_start(call->session, vm, &refusal) != STATUS_OK)) {
         admin_refuse(call, &refusal);
-    } else if (vm_has_ended(vm) || vm->stop_requested) {
-        foresight_answer(call); /* no start follows */
-    } else if (foresee_start(call->session, vm, &refusal) != STATUS_OK) {
-        admin_refuse(call, &refusal);
+    } else if (!start_follows) {
+        foresight_answer(call);
     } else {
         key_release_try_ticket(call->session->admin->reconciler->keys, vm, ticket_foreseen, call);
     }

@@ -292,7 +292,7 @@ static void handle_copy(struct reconciler *reconciler, const struct digest *id,
     if (vm && rollback_claims_add_instance(reconciler->claims, vm, node, copy)) {
         return;
     }
-    if (!listed_copies_handle(reconciler->copies, id, node, copy->generation) &&
+    if (!listed_copies_handle(reconciler->copies, id, node, copy->generation) && vm &&
         is_credible(vm, node)) {
         vm_search_add_copy(reconciler->search, vm, node, copy);
     }
