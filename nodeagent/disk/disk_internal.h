@@ -11,10 +11,19 @@
 #include "lib/base/table.h"
 #include "nodeagent/disk/disk_set.h"
 
+/* A repeated order can arrive after its move has ended, and another node has opened the disk. The
+ * pool then no longer shows which move has made it, so the agent remembers that. */
+struct pool_move {
+    struct digest disk;
+    uint64_t number;
+    bool is_done;
+};
+
 struct disk_service {
     struct disk_service_config config;
-    struct table sets;      /* struct disk_set, also of VMs that are over */
-    struct disk_jobs *jobs; /* NULL once the service has stopped */
+    struct table sets;       /* struct disk_set, also of VMs that are over */
+    struct table pool_moves; /* the last one of each disk, until its local files are erased */
+    struct disk_jobs *jobs;  /* NULL once the service has stopped */
     struct disk_labels *labels;
     struct kept_disks *kept_local, *kept_shared;
     struct timer *notes_timer, *sweep_timer;

@@ -303,6 +303,7 @@ enum status disk_service_open(const struct disk_service_config *config,
     }
     service->config = *config;
     TABLE_INIT(&service->sets, struct disk_set, boot.id);
+    TABLE_INIT(&service->pool_moves, struct pool_move, disk);
     status = parts_open(service);
     if (status != STATUS_OK) {
         disk_service_stop(service);
@@ -338,5 +339,9 @@ void disk_service_free(struct disk_service *service)
     }
     timer_free(service->notes_timer);
     table_free(&service->sets);
+    for (struct pool_move *move; (move = table_first(&service->pool_moves));) {
+        free(table_remove(&service->pool_moves, &move->disk));
+    }
+    table_free(&service->pool_moves);
     free(service);
 }

@@ -4,10 +4,16 @@
 #include "nodeagent/disk/disk_internal.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 struct file_job {
     struct disk_job job;
     struct disk_handle files;
+};
+
+struct pool_move_job {
+    struct disk_job job;
+    bool was_done;
 };
 
 /* --- reports --- */
@@ -138,20 +144,30 @@ static enum status pool_move_work(struct disk_job *job)
 {
     const struct storage *shared = ((const struct disk_service *)job->owner)->config.shared_storage;
     const struct disk_task *task = &job->task;
+    bool is_in_pool;
 
     if (!shared || !shared->driver->import || task->place.storage == shared) {
         return refuse(&job->refusal, REFUSAL_STORAGE_UNAVAILABLE,
                       "its node has a shared directory, and no Ceph pool");
     }
-    TRY(disk_check_import(shared, &task->place, &task->order, task->grounds.era, &job->refusal));
+    TRY(disk_check_import(shared, &task->place, &task->order, task->grounds.era, &is_in_pool,
+                          &job->refusal));
+    if (is_in_pool && ((struct pool_move_job *)job)->was_done) {
+        return STATUS_OK;
+    }
     return shared->driver->import(shared, &task->place, &task->order, task->number, &job->copying,
                                   &job->refusal);
 }
 
 static void pool_move_report(struct disk_job *job, enum disk_job_outcome outcome)
 {
+    const struct disk_service *service = job->owner;
+    struct pool_move *move = table_find(&service->pool_moves, &job->task.place.disk);
     Tccp__VmReport report = TCCP__VM_REPORT__INIT;
 
+    if (move && move->number == job->task.number) {
+        move->is_done |= outcome == DISK_JOB_DONE;
+    }
     report.event = TCCP__VM_EVENT__VM_EVENT_POOL_COPY;
     report.is_in_pool = outcome == DISK_JOB_DONE;
     report.copied_size = atomic_load(&job->copying.copied_size);
@@ -166,6 +182,22 @@ static void pool_move_report(struct disk_job *job, enum disk_job_outcome outcome
     disk_task_report(job->uplink, &job->task, &report);
 }
 
+/* Returns whether the order repeats the disk's last move, and that has succeeded. */
+static bool pool_move_remember(struct disk_service *service, const struct disk_task *task)
+{
+    struct pool_move *move = table_find(&service->pool_moves, &task->place.disk);
+
+    if (!move) {
+        move = calloc(1, sizeof *move);
+        ASSERT(move);
+        move->disk = task->place.disk;
+        table_insert(&service->pool_moves, move);
+    }
+    move->is_done &= move->number == task->number;
+    move->number = task->number;
+    return move->is_done;
+}
+
 bool disk_task_start(struct disk_service *service, enum disk_job_kind kind,
                      const struct disk_task *task)
 {
@@ -175,12 +207,20 @@ bool disk_task_start(struct disk_service *service, enum disk_job_kind kind,
         [DISK_JOB_MAKE_FILES] = {sizeof(struct file_job), files_work, files_report,
                                  .release = files_release},
         [DISK_JOB_SNAPSHOT] = {sizeof(struct disk_job), snapshot_work, .report = snapshot_report},
-        [DISK_JOB_POOL_MOVE] = {sizeof(struct disk_job), pool_move_work,
+        [DISK_JOB_POOL_MOVE] = {sizeof(struct pool_move_job), pool_move_work,
                                 .report = pool_move_report},
     };
+    struct disk_job *job;
 
     ASSERT(kind < ARRAY_SIZE(calls));
-    return task->place.storage &&
-           disk_job_submit(disk_job_new(service->jobs, kind, task, &calls[kind], service)) ==
-               DISK_JOB_STARTED;
+    if (!task->place.storage) {
+        return false;
+    }
+    job = disk_job_new(service->jobs, kind, task, &calls[kind], service);
+    if (kind == DISK_JOB_POOL_MOVE) {
+        ((struct pool_move_job *)job)->was_done = pool_move_remember(service, task);
+    } else if (kind == DISK_JOB_ERASE) {
+        free(table_remove(&service->pool_moves, &task->place.disk));
+    }
+    return disk_job_submit(job) == DISK_JOB_STARTED;
 }

@@ -108,7 +108,7 @@ enum status disk_make_way(const struct disk_place *place, struct refusal *ret_re
 }
 
 enum status disk_check_import(const struct storage *pool, const struct disk_place *local,
-                              const struct disk_order *recorded, uint64_t era,
+                              const struct disk_order *recorded, uint64_t era, bool *ret_is_in_pool,
                               struct refusal *ret_refusal)
 {
     const struct disk_place place = {.storage = pool, .disk = local->disk};
@@ -116,6 +116,7 @@ enum status disk_check_import(const struct storage *pool, const struct disk_plac
 
     TRY(disk_driver(local)->survey(local, &own, ret_refusal));
     TRY(pool->driver->survey(&place, &pooled, ret_refusal));
+    *ret_is_in_pool = pooled.exists;
     /* What a recovery has forgotten is of an earlier era, and is set aside. */
     if (pooled.writer > max_u64(own.writer, recorded->state.writer) &&
         era_of(pooled.writer) >= era) {

@@ -38,12 +38,12 @@ WARN_UNUSED enum status disk_dispose_snapshots(const struct disk_place *place, u
                                                struct refusal *ret_refusal);
 /* Sets aside whatever lies where a copy of the disk is about to arrive. */
 WARN_UNUSED enum status disk_make_way(const struct disk_place *place, struct refusal *ret_refusal);
-/* Refuses to replace a disk in the pool that has been used there. A repeated order can arrive after
- * its move has ended and the VM has run on another node. */
+/* Refuses to replace a disk in the pool that has been used there, which a rollback may have
+ * forgotten. Otherwise it says whether the pool has the disk at all. */
 WARN_UNUSED enum status disk_check_import(const struct storage *pool,
                                           const struct disk_place *local,
                                           const struct disk_order *recorded, uint64_t era,
-                                          struct refusal *ret_refusal);
+                                          bool *ret_is_in_pool, struct refusal *ret_refusal);
 
 /* An incoming copy is installed before the coordinator hears of it, so one that is left over can
  * always be erased. */

@@ -56,6 +56,7 @@ UNIT_VMS = \
 	tests/unit/nodeagent/vm/test_disk_stream \
 	tests/unit/nodeagent/disk/test_disk_jobs \
 	tests/unit/nodeagent/disk/test_disk_labels \
+	tests/unit/nodeagent/disk/test_pool_move \
 	tests/unit/nodeagent/storage/test_contract \
 	tests/unit/nodeagent/storage/test_directory_driver \
 	tests/unit/nodeagent/storage/test_label_file \
@@ -74,6 +75,8 @@ tests_unit_nodeagent_vm_test_disk_stream_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_disk_test_disk_jobs_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=time_boot_ms
 tests_unit_nodeagent_disk_test_disk_jobs_LDADD = tests/support/libnettest.a $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_disk_test_disk_labels_LDADD = tests/support/libnettest.a $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_disk_test_pool_move_LDADD = tests/support/libmemorystorage.a tests/support/libnettest.a \
+	$(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_contract_LDADD = tests/support/libmemorystorage.a $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_directory_driver_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_host_memory_LDADD = $(LINK_VMS) $(LINK_TEST)

@@ -194,15 +194,17 @@ TEST(a_late_import_does_not_displace_a_disk_that_was_used_in_the_pool)
     char path[sizeof directory + sizeof "/local"] = "";
     const struct storage local_storage = storage_of_directory(path, NULL);
     const struct disk_place local = {.storage = &local_storage, .disk = place.disk};
+    bool is_in_pool;
 
     (void)snprintf(path, sizeof path, "%s/local", directory);
     recorded.state.writer = 3;
     assert_true(holds("mkdir local && cp -r $id local"));
-    assert_ok(disk_check_import(place.storage, &local, &recorded, 0, &refusal));
+    assert_ok(disk_check_import(place.storage, &local, &recorded, 0, &is_in_pool, &refusal));
     assert_true(holds("rm -r $id"));
     disk_create(6);
-    assert_status(disk_check_import(place.storage, &local, &recorded, 0, &refusal), STATUS_REFUSED);
-    assert_ok(disk_check_import(place.storage, &local, &recorded, 1, &refusal));
+    assert_status(disk_check_import(place.storage, &local, &recorded, 0, &is_in_pool, &refusal),
+                  STATUS_REFUSED);
+    assert_ok(disk_check_import(place.storage, &local, &recorded, 1, &is_in_pool, &refusal));
 }
 
 TEST(an_owner_erases_a_disk_unless_the_coordinator_takes_it_for_blank)
