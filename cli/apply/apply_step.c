@@ -108,7 +108,18 @@ static enum exit_code disk_origin_note(const struct cli *cli, struct client_sess
         note(cli, "%s gets the existing disk %s%s%s", survey->file->name, wanted->name,
              *disk->detail ? ": " : "", disk->detail);
     }
-    return EXIT_DONE;
+    if (!*disk->restore) {
+        return EXIT_DONE;
+    }
+    /* The start may follow the attachment at once, so this is the last chance to cancel. */
+    client_alert(
+        &cli->client, "restore-pending",
+        "the disk %s goes back to the snapshot %s at the next start; to prevent that, "
+        "attach it to a stopped VM and run `tccpctl vm snapshot cancel-restore VM --disk %s`",
+        wanted->name, disk->restore, wanted->name);
+    return can_ask(cli) && !option_is_set(cli, "dry-run")
+               ? confirm(cli, "Discard what was written to %s after that snapshot", wanted->name)
+               : EXIT_DONE;
 }
 
 enum exit_code apply_step_check(const struct cli *cli, struct client_session *session,

@@ -159,9 +159,9 @@ static enum exit_code plan_make(const struct cli *cli, const struct apply_survey
                       ret_plan->subject, name);
     case APPLY_DISK_IS_ELSEWHERE:
         return report(cli, EXIT_FAILED,
-                      "all disks of a VM lie in one place: a new VM gets local disks, or shared "
-                      "ones if its file has may-migrate",
-                      "the disk %s is %s, and the boot disk of %s is not", ret_plan->subject,
+                      "the disks of a VM are all local or all shared, and shared ones need "
+                      "may-migrate; `tccpctl vm disk list -o wide` shows where each is",
+                      "the disk %s is %s, unlike the other disks of %s", ret_plan->subject,
                       survey->difference.is_shared ? "local" : "on shared storage", name);
     case APPLY_POSSIBLE:
         break;

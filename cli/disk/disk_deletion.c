@@ -26,8 +26,8 @@ void disk_deletion_announce(const struct cli *cli, const Tccp__LastingDisk *disk
 void disk_deletion_note_kept(const struct cli *cli, ProtobufCBinaryData id)
 {
     note(cli,
-         "the disk's encrypted files are kept for %d days, or less if space runs short; to get "
-         "the "
+         "the disk's encrypted files are kept for %d days, unless their storage is full or runs "
+         "short of space; to get the "
          "data back, run `tccpctl vm rescue --from-nodes %s --out DIR`, which needs the VM's image",
          DISK_KEPT_DAYS, hex_short(protobuf_view(id)).text);
 }

@@ -71,6 +71,7 @@ enum exit_code vm_disk_attach(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_disk_attach(session, &target, argument_at(cli, 1),
                                option_is_set(cli, "accept-rollback"), &attachment));
+    attach_result_warn(&cli->client, &target, &attachment);
     return attachment.change.response ? attachment_show(cli, &attachment)
                                       : unchanged_show(cli, "%s has the disk %s",
                                                        attachment.change.vm->name, attachment.name);

@@ -364,7 +364,7 @@ static enum exit_code detached_disks_note(const struct drain *drain)
 
 static enum exit_code drain_answer(const struct drain *drain)
 {
-    char names[NAMES_SIZE], hint[2 * NAMES_SIZE];
+    char names[NAMES_SIZE], hint[3 * NAMES_SIZE];
     enum exit_code exit_code = drain_show(drain);
 
     if (count_of(drain, DRAIN_SUSPENDED) > 0) {
@@ -384,6 +384,7 @@ static enum exit_code drain_answer(const struct drain *drain)
     }
     names_of(drain, sizeof names, names);
     (void)snprintf(hint, sizeof hint,
+                   "remove the cause if you can, such as storage that is down. Otherwise "
                    "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
                    "persistent disk survives; then run `tccpctl node drain %s` again. `tccpctl "
                    "node uncordon %s` lets it take VMs again%s",

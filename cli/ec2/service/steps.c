@@ -208,9 +208,11 @@ static enum status disk_attach(const struct ec2_task *task, const char *word, co
     TRY(ec2_cloud_list_disks(cloud));
     disk = ec2_cloud_disk(cloud, volume_id);
     if (disk) {
-        return ec2_cloud_check(cloud,
-                               client_disk_attach(cloud->session, &target,
-                                                  ec2_cloud_word(disk->id).text, false, &result));
+        TRY(ec2_cloud_check(cloud,
+                            client_disk_attach(cloud->session, &target,
+                                               ec2_cloud_word(disk->id).text, false, &result)));
+        attach_result_warn(session_context(cloud->session), &target, &result);
+        return STATUS_OK;
     }
     if (!volume || volume->volume->was_created) {
         return ec2_fail(

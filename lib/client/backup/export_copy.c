@@ -225,7 +225,8 @@ static enum exit_code look_at_disk(const struct awaiting *awaiting, const Tccp__
         (void)snprintf(copies->why_first_alone, sizeof copies->why_first_alone, "%s",
                        snapshot->detail);
     } else if (snapshot_is_in(snapshot, WIRE_SNAPSHOT_FAILED)) {
-        return client_fail(awaiting->client, EXIT_FAILED, "the disk is not damaged",
+        return client_fail(awaiting->client, EXIT_FAILED,
+                           "the disk is not damaged; repeat the command when the cause is fixed",
                            "cannot %s: its snapshot %s%s%s has failed: %s", what, copies->snapshot,
                            *disk.name ? " of the disk " : "", disk.name, snapshot->detail);
     }

@@ -164,6 +164,25 @@ enum exit_code client_disk_add(struct client_session *session, const struct vm_t
     return job_finish(&job, &goal, &add.key_box);
 }
 
+/* The coordinator refuses this too, but the hint of its refusal is to wait for a node. */
+static enum exit_code storage_check(const struct client_context *client, const char *what,
+                                    const Tccp__LastingDisk *disk, const Tccp__VmStatus *vm)
+{
+    struct refusal refusal;
+
+    if (disk->vm.len > 0 || !vm->disk || vm->disk->shared == disk->shared) {
+        return EXIT_DONE;
+    }
+    refusal =
+        refusal_make(REFUSAL_NO_PLACEMENT, "the disk %s is %s, and the boot disk of %s is not",
+                     disk->name, disk->shared ? "on shared storage" : "local", vm->name);
+    return client_refuse_with(
+        client, what, &refusal,
+        disk->shared ? "attach it to a VM on shared storage; a launch with --may-migrate makes one"
+                     : "attach it to a VM with local disks; if the nodes have a Ceph pool, "
+                       "`tccpctl vm disk move` then moves all disks of that VM there");
+}
+
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
                                   const char *word, bool accepts_rollback,
                                   struct attach_result *attachment)
@@ -186,6 +205,7 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     if (target->if_needed && view_equal(protobuf_view(disk->vm), digest_view(&job.vm.id))) {
         return EXIT_DONE;
     }
+    CLIENT_TRY(storage_check(client, goal.what, disk, job.vm.status));
     status = disk_key_open(&job.vm, disk, &job.key, &refusal);
     CLIENT_TRY(client_check_either(client, goal.what, status, &refusal));
     if (owner_table_find(&job.key.owners.table, &job.key.stranger).role == OWNER_ADMIN) {
@@ -208,14 +228,20 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     attachment->size = disk->size;
     attach.disk = disk->id;
     attach.knows_origins = true;
-    CLIENT_TRY(job_finish(&job, &goal, &attach.key_box));
-    if (*disk->restore) {
+    (void)snprintf(attachment->restore, sizeof attachment->restore, "%s", disk->restore);
+    return job_finish(&job, &goal, &attach.key_box);
+}
+
+void attach_result_warn(const struct client_context *client, const struct vm_target *target,
+                        const struct attach_result *attachment)
+{
+    if (*attachment->restore) {
         client_alert(client, "restore-pending",
                      "the disk goes back to the snapshot %s at the VM's next start, unless you run "
                      "`tccpctl vm snapshot cancel-restore %s --disk %s`",
-                     disk->restore, scoped_name_of(client, target->word).text, disk->name);
+                     attachment->restore, scoped_name_of(client, target->word).text,
+                     attachment->name);
     }
-    return EXIT_DONE;
 }
 
 /* --- detach and remove --- */

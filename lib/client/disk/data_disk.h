@@ -25,7 +25,11 @@ struct attach_result {
     struct digest id;
     uint64_t size; /* bytes */
     bool vm_has_ended, guest_has_it;
+    char restore[NAME_LENGTH_MAX + 1]; /* the snapshot that the disk is to go back to, or "" */
 };
+/* Warns of a pending restore, and says how to cancel it. */
+void attach_result_warn(const struct client_context *client, const struct vm_target *target,
+                        const struct attach_result *attachment);
 void attach_result_free(struct attach_result *attachment);
 DEFINE_OWN_VALUE(attach_result, attach_result_free)
 

@@ -34,6 +34,14 @@ enum exit_code report_no_snapshot(const struct client_context *client,
 
     (void)snprintf(hint, sizeof hint, "it has%s%s", disk->status->n_snapshots ? ": " : " none",
                    snapshot_names_of(disk->status).text);
+    for (size_t i = 1; disk->vm && i < listed_disk_count(disk->vm); i++) {
+        const struct listed_disk other = listed_disk_at(disk->vm, i);
+
+        if (snapshot_find(other.status, name)) {
+            (void)snprintf(hint, sizeof hint, "the data disk %s has a snapshot of that name",
+                           other.name);
+        }
+    }
     (void)client_fail(client, EXIT_NOT_FOUND, hint, "%s has no snapshot %s",
                       listed_disk_holder(disk).text, name);
     return EXIT_NOT_FOUND;

@@ -24,6 +24,21 @@ disk_id() {
     describe cache 'disk = {"hot=1M"}'
     refused 1 "the disk hot is on shared storage" site/cache.vm
     vm_has cache '.state == "deleted"'
+    run -1 tccpctl vm disk attach db hot
+    [[ $output == *"attach it to a VM on shared storage"* ]]
+}
+
+@test "the plan names a restore that is pending on a detached disk" {
+    tccpctl vm snapshot create db old --disk pg
+    run -4 tccpctl vm snapshot restore db old --yes
+    [[ $output == *"the data disk pg has a snapshot of that name"* ]]
+    tccpctl vm snapshot restore db old --disk pg --yes
+    tccpctl vm disk detach db pg
+    run -0 tccpctl vm apply site/db.vm --dry-run
+    [[ $output == *"the disk pg goes back to the snapshot old"* ]]
+    run -0 tccpctl vm disk attach db pg
+    [[ $output == *"cancel-restore db --disk pg"* ]]
+    tccpctl vm snapshot cancel-restore db --disk pg
 }
 
 @test "a VM gets the disk that it has had, and not that of its copy" {

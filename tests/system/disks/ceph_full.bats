@@ -84,8 +84,8 @@ qemu_note() {
     eventually 120 n1 -- waits_because db 'the Ceph pool is full'
     fails_with 'the Ceph pool is full' customer vm snapshot create db live
     fails_with 'the Ceph pool is full' customer vm snapshot restore db before --yes
-    fails_with 'the Ceph pool is full' customer vm suspend db --wait
     fails_with 'the Ceph pool is full' customer vm disk add db extra 64M --wait
+    fails_with 'the Ceph pool is full' customer vm suspend db --wait
     pool_make_room
     is_unharmed
     customer vm disk remove extra --yes --erase-now
