@@ -1,5 +1,6 @@
 #include "nodeagent/helpers/rbd/ceph_client.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/disk/store_image.h"
 
 #include <errno.h>
@@ -97,21 +98,34 @@ static int image_create(const struct ceph_client *client, const char *name)
     return result;
 }
 
-/* If librbd lacks the space to move the image into its trash, it removes nothing and reports
- * success. Shrinking the image then frees its space, and the caller has to try again. */
+static int image_empty(rbd_image_t image)
+{
+    enum { STEP_SIZE = 1 << 30 };
+    uint64_t size = 0;
+    int result = rbd_get_size(image, &size);
+
+    for (uint64_t offset = 0; result >= 0 && offset < size; offset += STEP_SIZE) {
+        result = rbd_discard(image, offset, min_u64(size - offset, STEP_SIZE));
+    }
+    return result < 0 ? result : 0;
+}
+
+/* If librbd lacks the space to move the image into its trash, it removes nothing, and reports
+ * success or a missing image. Emptying the image then frees its space, and the caller has to try
+ * again. */
 static int image_remove(const struct ceph_client *client, const char *name)
 {
     rbd_image_t image;
     int result = rbd_remove(client->pool, name);
 
-    if (result != 0) {
+    if (result != 0 && result != -ENOENT) {
         return result;
     }
     result = rbd_open(client->pool, name, &image, NULL);
     if (result != 0) {
         return result == -ENOENT ? 0 : result;
     }
-    result = rbd_resize(image, 0);
+    result = image_empty(image);
     (void)rbd_close(image);
     return result ?: -ENOSPC;
 }
