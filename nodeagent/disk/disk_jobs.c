@@ -279,6 +279,8 @@ static enum disk_job_outcome outcome_of(enum status status)
     return status == STATUS_OK ? DISK_JOB_DONE : DISK_JOB_FAILED;
 }
 
+static bool job_begin(struct disk_job *job);
+
 static void job_done(void *argument)
 {
     struct disk_job *job = argument;
@@ -295,14 +297,16 @@ static void job_done(void *argument)
         next = waiting->next;
         if (waiting->is_waiting && !atomic_load(&waiting->is_cancelled) &&
             make_way(jobs, waiting)) {
-            ASSERT(waiting->jobs == jobs); /* A job that cannot run leaves this list. */
             waiting->is_waiting = false;
-            (void)disk_job_run(waiting);
+            /* The next tick frees a job that cannot get a thread. */
+            if (!job_begin(waiting)) {
+                atomic_store(&waiting->is_cancelled, true);
+            }
         }
     }
 }
 
-enum disk_job_start disk_job_run(struct disk_job *job)
+static bool job_begin(struct disk_job *job)
 {
     const struct job_rule *rule = &rules[job->kind];
     const unsigned thread_count = queues[rule->queue].thread_count;
@@ -317,11 +321,16 @@ enum disk_job_start disk_job_run(struct disk_job *job)
         status =
             (rule->is_long ? worker_submit_long : worker_submit)(*worker, job_work, job_done, job);
     }
-    if (status != STATUS_OK) {
+    job->is_working = status == STATUS_OK;
+    return job->is_working;
+}
+
+enum disk_job_start disk_job_run(struct disk_job *job)
+{
+    if (!job_begin(job)) {
         job_free(job->jobs, job);
         return DISK_JOB_NO_ROOM;
     }
-    job->is_working = true;
     return DISK_JOB_STARTED;
 }
 
