@@ -13,8 +13,9 @@ enum {
     HEALTH_VERSION_SNAPSHOTS = 3, /* they also take snapshots of a suspended VM */
 };
 
-/* kind, stable name, whether another node can mend it, the capability it needs, the question. The
- * state keeps the place in this list: add at the end, with a command level. */
+/* A row has the kind, the stable name, whether a move to another node can fix a finding, the
+ * capability that it needs, and the question. The state stores a row's position, so add new ones at
+ * the end, with a command level. */
 #define HEALTH_PROPERTY_LIST(X)                                                                    \
     X(STARTUP, "startup-integrity", true, HEALTH_CHECKS,                                           \
       "was it started from its image, on an approved host?")                                       \

@@ -52,9 +52,9 @@ struct image_order {
 
 /*
  * STATUS_CLOSED: cancelled. Refusals say which blob: those of image_cache_get(), and MALFORMED;
- * those of the overlay see image_overlay.h, of a lasting disk storage.h. On failure nothing is
- * left but an overlay that was there, OVERLAY_SHARED_NEW's forerunner excepted. A shared overlay
- * outlives the set: image_overlay_remove().
+ * image_overlay.h lists those of an overlay, and storage.h those of a persistent disk. On failure
+ * nothing is left but an overlay that was there, OVERLAY_SHARED_NEW's forerunner excepted. A shared
+ * overlay outlives the set: image_overlay_remove().
  */
 WARN_UNUSED enum status image_fetch(const struct image_order *order, struct image_set *ret_set,
                                     struct refusal *ret_refusal);

@@ -213,8 +213,8 @@ static void instance_shut_down(struct reconcile_context *context, const struct v
     }
 }
 
-/* An instance on the VM's own node can also go on without a forgotten grant, unless the VM is
- * stopped, or is to start anew after a stop or a restore. */
+/* An instance on the VM's own node can also continue without a forgotten grant, unless the VM is
+ * stopped, or is to start again after a stop or a restore. */
 static bool may_continue(const struct vm *vm, const struct node *node,
                          const struct recalled_run *run, bool is_superseded)
 {

@@ -7,7 +7,7 @@
  * - A running instance is either adopted or shut down. It waits only for the node on which the
  *   state has the VM, which reports its end or is fenced.
  * - An adoption undoes no stop, restore or run that this leader has committed. It can undo an
- *   earlier leader's, so it follows a suspicion of this leader, which warns the owners anew.
+ *   earlier leader's, so it follows a suspicion of this leader, which warns the owners again.
  * - Nodes repeat their claims on each connection, so a new leader gets them again.
  */
 #ifndef TCCP_TCD_ROLLBACK_CLAIMS_H
