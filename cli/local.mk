@@ -205,6 +205,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
+	%D%/vm/vm_show.c \
 	%D%/vm/vm_tpm.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS) $(P11_KIT_CFLAGS)
 cli_tccpctl_SOURCES = %D%/main.c \
