@@ -3,6 +3,8 @@
 
 # shellcheck source=tests/support/claims.sh
 . "${TOP_SRCDIR:?}/tests/support/claims.sh"
+# shellcheck source=tests/support/examples.sh
+. "$TOP_SRCDIR/tests/support/examples.sh"
 # shellcheck source=demo/processes.sh
 . "$TOP_SRCDIR/demo/processes.sh"
 
@@ -43,11 +45,7 @@ lab_finish()
 # manual PAGE [HEADING]: prints the `sh` blocks of a page in docs/operate, or of one of its sections.
 manual()
 {
-    awk -v heading="${2:-}" '
-        /^```/ { in_block = $0 == "```sh"; next }
-        !in_block && sub(/^#+ /, "") { section = $0 }
-        in_block && (heading == "" || section == heading) { print; found = 1 }
-        END { if (!found) print "echo the manual has no such section; false" }' "$TOP_SRCDIR/docs/operate/$1"
+    page_blocks sh "$TOP_SRCDIR/docs/operate/$1" "${2:-}" || echo 'echo the manual has no such section; false'
 }
 
 # Runs commands in a shell on the lab's network, without the caller's own settings for tccpctl.
