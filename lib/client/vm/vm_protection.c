@@ -1,0 +1,86 @@
+#include "lib/client/vm/vm_protection.h"
+
+static const struct {
+    const char *code, *word;
+} levels[] = {
+    [PROTECTION_UNVERIFIED] = {"unverified", "unverified"},
+    [PROTECTION_FAILED] = {"failed", "PROOF FAILED"},
+    [PROTECTION_DEVELOPMENT] = {"development", "development"},
+    [PROTECTION_ORDINARY] = {"ordinary", "root can read"},
+    [PROTECTION_CLOSED] = {"closed", "closed hosts"},
+    [PROTECTION_STRICT] = {"strict", "strict"},
+};
+
+static const struct {
+    const char *code, *reason;
+} gaps[] = {
+    [PROTECTION_GAP_NO_KEY] = {"no-key", "only an owner with its key can check that"},
+    [PROTECTION_GAP_OLD_FORMAT] = {"old-format", "a VM of format 1 needs its launch record"},
+    [PROTECTION_GAP_NOT_RUNNING] = {"not-running", "only a running VM has a proof"},
+    [PROTECTION_GAP_NO_PROOF] = {"no-proof", "its node has not sent a proof yet"},
+};
+
+struct vm_protection vm_protection_of_verdict(const struct launch_verdict *verdict)
+{
+    const struct launch_report *report = &verdict->report;
+    struct vm_protection protection = {
+        .level = PROTECTION_ORDINARY,
+        .generation = report->fields.generation,
+        .is_rescue = !digest_is_zero(&report->fields.rescue_image),
+    };
+
+    if (report->development) {
+        protection.level = PROTECTION_DEVELOPMENT;
+    } else if (report->closed_hosts) {
+        protection.level = report->strict ? PROTECTION_STRICT : PROTECTION_CLOSED;
+    }
+    return protection;
+}
+
+bool vm_protection_is_protected(const struct vm_protection *protection)
+{
+    return protection->level == PROTECTION_CLOSED || protection->level == PROTECTION_STRICT;
+}
+
+const char *vm_protection_word(const struct vm_protection *protection)
+{
+    return levels[protection->level].word;
+}
+
+const char *vm_protection_code(const struct vm_protection *protection)
+{
+    return levels[protection->level].code;
+}
+
+const char *vm_protection_gap_code(const struct vm_protection *protection)
+{
+    return protection->level == PROTECTION_UNVERIFIED ? gaps[protection->gap].code : NULL;
+}
+
+struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name)
+{
+    const char *runs = protection->has_ended ? "last ran" : "runs";
+    const char *rescue = protection->is_rescue ? " a rescue image" : "";
+
+    switch (protection->level) {
+    case PROTECTION_STRICT:
+        return phrase_of("%s %s%s on closed hosts in strict mode: their operator cannot read it.",
+                         name, runs, rescue);
+    case PROTECTION_CLOSED:
+        /* Outside strict mode, the threat model's known gaps forbid a plain "cannot". */
+        return phrase_of("%s %s%s on closed hosts, which are built to keep their operator out.",
+                         name, runs, rescue);
+    case PROTECTION_ORDINARY:
+        /* The VM may be on a closed host, but nothing has kept its key from the others. */
+        return phrase_of("%s is not proved to be on closed hosts: assume that root on its hosts "
+                         "can read it.",
+                         name);
+    case PROTECTION_DEVELOPMENT:
+        return phrase_of("%s is in a development perimeter: root on its hosts can read it.", name);
+    case PROTECTION_FAILED:
+        return phrase_of("%s FAILED verification: assume that others can read it.", name);
+    case PROTECTION_UNVERIFIED:
+        break;
+    }
+    return phrase_of("Who can read %s is not verified: %s.", name, gaps[protection->gap].reason);
+}
