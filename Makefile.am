@@ -93,6 +93,7 @@ include tests/local.mk
 include fuzz/local.mk
 include packaging/local.mk
 include bench/local.mk
+include docs/local.mk
 
 # The tarball has every source, whether a list names it or not. No list may name `check`: make would run the tests.
 # So automake has to copy only the files that configure needs. It would start a process for each of the others.

@@ -62,6 +62,11 @@ install_all() {
     done'
 }
 
+@test "the client's package has the status page, and the manual's package has its pages, uncompressed" {
+    inside 'dpkg --listfiles tccp-cli | grep -x /usr/bin/tccp-web'
+    inside 'cd /usr/share/doc/tccp-doc/html; ls index.html search-index.js docs/man/tccpctl.1.html LICENSE.txt'
+}
+
 @test "an upgrade restarts only tccp-web" {
     run install_all
     [ "$status" = 0 ]
@@ -124,7 +129,7 @@ END
 
     inside "for file in $kept; do install -D /etc/passwd \$file; done"
     inside 'touch /etc/tccp/tccp-placement.conf'
-    inside 'dpkg --no-triggers --purge tccp-{web,placement,cli,coordinator,ceph,nodeagent}'
+    inside 'dpkg --no-triggers --purge tccp-{doc,web,placement,cli,coordinator,ceph,nodeagent}'
     inside "for file in $kept; do test -s \$file; done"
     [ ! -e "$root/usr/sbin/tcd" ]
     refute compgen -G "$root/etc/tccp/*.conf"

@@ -50,6 +50,7 @@ installation_runs_a_vm() {
     cd release
     sha256sum --check --quiet SHA256SUMS
     ls "tccp-$version.tar.xz" packages/tccp-{coordinator,nodeagent,ceph,cli,web,placement}_"$version"_amd64.deb
+    ls packages/tccp-doc_"$version"_all.deb
     [ "$(grep -cE '^sha256:[0-9a-f]{64}  (node|member)-(virtual|server)$' images/DIGESTS)" = 4 ]
 }
 

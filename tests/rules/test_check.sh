@@ -176,6 +176,6 @@ is a_machine_without_a_debian_source_is_told_so \
     "install-packages: found no Debian source entry for this release"
 is an_unknown_kind_is_refused \
     "$("$top/build-aux/install-packages" nonsense 2>&1)" \
-    "install-packages: unknown kind of packages 'nonsense' (build, run, appliance, store, host, ceph, test, long)"
+    "install-packages: unknown kind of packages 'nonsense' (build, run, appliance, store, host, ceph, doc, test, long)"
 
 printf '1..%d\n' $count
