@@ -11,7 +11,6 @@ cli_libcli_a_SOURCES = \
 	%D%/apply/vm_apply.c \
 	%D%/apply/vm_file.c %D%/apply/vm_file.h \
 	%D%/audit/audit.c \
-	%D%/audit/audit_client.c %D%/audit/audit_client.h \
 	%D%/audit/audit_cursor.c %D%/audit/audit_cursor.h \
 	%D%/audit/audit_file.c %D%/audit/audit_file.h \
 	%D%/audit/audit_import.c %D%/audit/audit_import.h \

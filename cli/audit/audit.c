@@ -22,7 +22,7 @@ struct reading {
     struct audit_verifier verifier;
     struct value *releases, *gaps;
     char first_gap[64];
-    bool was_recovered, suspects_rollback;
+    struct audit_doubts doubts;
 
     struct audit_file *copy;  /* For `export`. */
     struct output_rows *rows; /* For `list`, */
@@ -61,9 +61,7 @@ static void on_entry(void *argument, const struct audit_entry *entry)
     if (is_about_vm(reading) && audit_entry_is_release(entry)) {
         value_add(reading->releases, audit_release_value(entry));
     }
-    reading->was_recovered |= view_equal(entry->kind, view_string("vm-located")) ||
-                              view_equal(entry->kind, view_string("recovered"));
-    reading->suspects_rollback |= view_equal(entry->kind, view_string("rollback-suspected"));
+    audit_doubts_note(&reading->doubts, entry);
     if (reading->rows && entry->index >= reading->from &&
         (!kind || view_equal(entry->kind, view_string(kind)))) {
         OWN(value)
@@ -93,23 +91,13 @@ static void on_gap(void *argument, uint64_t first, uint64_t last)
     }
 }
 
-static bool lacks_pruned(const struct audit_verifier *verifier)
-{
-    return verifier->pruned_before > 0 && (verifier->gap_count > 0 || verifier->begins_late);
-}
-
-static bool lacks_unpruned(const struct audit_verifier *verifier)
-{
-    return verifier->gaps_end > verifier->pruned_before;
-}
-
 static void warn(const struct reading *reading)
 {
     const struct audit_verifier *verifier = &reading->verifier;
     const struct audit_subject *subject = &verifier->head.subject;
     const struct cli *cli = reading->source.cli;
 
-    if (lacks_pruned(verifier)) {
+    if (audit_lacks_pruned(verifier)) {
         client_warn(&cli->client, "audit-pruned",
                     "an operator pruned the entries before %" PRIu64 " at %s",
                     verifier->pruned_before, time_show(verifier->pruned_at_s).text);
@@ -117,7 +105,7 @@ static void warn(const struct reading *reading)
         client_warn(&cli->client, "audit-start-absent",
                     "the oldest entries are absent; earlier releases did not store them");
     }
-    if (lacks_unpruned(verifier)) {
+    if (audit_lacks_unpruned(verifier)) {
         client_warn(&cli->client, "audit-gap", "the log lacks %s%s", reading->first_gap,
                     verifier->gap_count > 1 ? ", and more; `audit verify -o json` lists all gaps"
                                             : "");
@@ -127,12 +115,12 @@ static void warn(const struct reading *reading)
                     "only %" PRIu64 " of the %" PRIu64 " key releases of %s can be shown",
                     verifier->release_count, subject->releases, subject->name);
     }
-    if (reading->suspects_rollback && !reading->rows) {
+    if (reading->doubts.suspects_rollback && !reading->rows) {
         client_warn(&cli->client, "rollback-suspected",
                     "the coordinator may have been rolled back; the last decisions before "
                     "each rollback-suspected entry may be neither listed nor counted");
     }
-    if (reading->was_recovered && !reading->rows) {
+    if (reading->doubts.was_recovered && !reading->rows) {
         client_warn(&cli->client, "recovered",
                     "the coordinator was recovered; the last decisions before that may be "
                     "neither listed nor counted");
@@ -305,7 +293,7 @@ static enum exit_code pruning_accept(const struct cli *cli, const struct audit_v
         refusal_make(REFUSAL_AUDIT_GAP, "an operator pruned those before entry %" PRIu64,
                      verifier->pruned_before);
 
-    if (!lacks_pruned(verifier) || option_is_set(cli, "allow-pruned")) {
+    if (!audit_lacks_pruned(verifier) || option_is_set(cli, "allow-pruned")) {
         return EXIT_DONE;
     }
     return report_refusal_with(cli, "verify the audit log", &refusal,
@@ -325,7 +313,7 @@ static enum exit_code audit_verify(struct cli *cli)
     if (option_is_set(cli, "allow-gaps")) {
         return EXIT_DONE;
     }
-    if (!lacks_unpruned(&reading.verifier)) {
+    if (!audit_lacks_unpruned(&reading.verifier)) {
         return pruning_accept(cli, &reading.verifier);
     }
     refusal = refusal_make(REFUSAL_AUDIT_GAP, "%s", reading.first_gap);

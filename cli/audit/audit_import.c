@@ -49,10 +49,10 @@ static enum exit_code send_slice(struct audit_file *file, struct client_session 
     }
     CLI_TRY(audit_file_read(file, &bytes));
     import.slice = protobuf_data(bytes_view(&bytes));
-    CLI_TRY(audit_ask(file->cli, session, ADMIN_REQUEST(audit_import, &import), &response));
+    CLI_TRY(audit_ask(session, ADMIN_REQUEST(audit_import, &import), &response));
     if (audit_slice_parse(bytes_view(&bytes), &slice) != STATUS_OK ||
         response->audit->next - slice.first > slice.count) {
-        return audit_report_unexpected(file->cli);
+        return audit_report_unexpected(&file->cli->client);
     }
     kept_from = MIN(MAX(slice.first, response->audit->pruned_before), response->audit->next);
     *pruned_count += kept_from - slice.first;

@@ -1,6 +1,7 @@
 #include "cli/audit/audit_show.h"
 
 #include "lib/base/text.h"
+#include "lib/client/audit/audit_history.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -144,17 +145,11 @@ struct value *audit_entry_value(const struct cli *cli, const struct audit_entry 
 
 struct value *audit_release_value(const struct audit_entry *entry)
 {
-    const struct view destination = audit_entry_text(entry, "destination");
     struct value *object = entry_begin(entry);
 
     set_id(object, "actor", entry->actor);
     value_set_number(object, "generation", audit_entry_number(entry, "generation"));
-    /* During a migration, "pseudonym" is the source. Older entries do not name the destination. */
-    if (destination.size > 0 || is_named(audit_entry_text(entry, "to"), "destination")) {
-        set_text(object, "pseudonym", destination);
-    } else {
-        set_text(object, "pseudonym", audit_entry_text(entry, "pseudonym"));
-    }
+    set_text(object, "pseudonym", audit_release_node(entry));
     return object;
 }
 

@@ -5,10 +5,10 @@
 #ifndef TCCP_CLI_AUDIT_SOURCE_H
 #define TCCP_CLI_AUDIT_SOURCE_H
 
-#include "cli/audit/audit_client.h"
 #include "cli/audit/audit_file.h"
+#include "cli/common/connect.h"
 
-#include "lib/protocol/audit/audit_verifier.h"
+#include "lib/client/audit/audit_history.h"
 
 /* It starts as zeroes but for `cli`, and `session` if it reads from the coordinator. */
 struct audit_source {
@@ -17,9 +17,7 @@ struct audit_source {
     struct signed_head signed_head;
     struct audit_file file;
     uint64_t next; /* Of the whole log. A caller may raise it before it reads. */
-    /* A VM's slices arrive newest first, so they are collected. */
-    struct bytes *history;
-    size_t history_count;
+    struct audit_history history;
 };
 void audit_source_close(struct audit_source *source);
 DEFINE_OWN_VALUE(audit_source, audit_source_close)

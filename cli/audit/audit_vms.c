@@ -49,12 +49,12 @@ static enum exit_code add_purged(const struct cli *cli, struct client_session *s
         OWN(admin_response) Tccp__AdminResponse *response = NULL;
         const Tccp__AuditReply *reply;
 
-        CLI_TRY(audit_ask(cli, session, ADMIN_REQUEST(audit_purged_list, &list), &response));
+        CLI_TRY(audit_ask(session, ADMIN_REQUEST(audit_purged_list, &list), &response));
         reply = response->audit;
         for (size_t i = 0; i < reply->n_slices; i++) {
             if (audit_slice_parse(protobuf_view(reply->slices[i]), &slice) != STATUS_OK ||
                 slice.count != 1 || audit_entry_parse(slice.entries[0], &entry) != STATUS_OK) {
-                return audit_report_unexpected(cli);
+                return audit_report_unexpected(&cli->client);
             }
             if (is_meant(&scope, word, &entry)) {
                 vms_add(vms, (struct audit_vm){entry.vm, entry.index});
@@ -67,7 +67,7 @@ static enum exit_code add_purged(const struct cli *cli, struct client_session *s
             break;
         }
         if (list.from != 0 && reply->next >= list.from) {
-            return audit_report_unexpected(cli);
+            return audit_report_unexpected(&cli->client);
         }
         list.from = reply->next;
     } while (list.from != 0);

@@ -2,7 +2,9 @@
 #ifndef TCCP_CLI_AUDIT_VMS_H
 #define TCCP_CLI_AUDIT_VMS_H
 
-#include "cli/audit/audit_client.h"
+#include "cli/common/connect.h"
+
+#include "lib/client/audit/audit_client.h"
 
 /* It starts as zeroes. */
 struct audit_vms {

@@ -231,7 +231,7 @@ enum exit_code lost_decisions_restore(const struct lost_decisions *decisions,
         CLI_TRY(session_ask(session, SESSION_READ, "restore the lost decisions",
                             ADMIN_REQUEST(audit_recall, &batch.message), &response));
         if (response->recall->n_results != batch.message.n_slices) {
-            return audit_report_unexpected(cli);
+            return audit_report_unexpected(&cli->client);
         }
         for (size_t i = 0; i < batch.message.n_slices; i++) {
             if (*response->recall->results[i]) {
@@ -258,7 +258,7 @@ enum exit_code lost_decisions_import(const struct cli *cli, struct client_sessio
         return EXIT_DONE;
     }
     if (digest_of_view(protobuf_view(response->status->perimeter_id), &perimeter_id) != STATUS_OK) {
-        return audit_report_unexpected(cli);
+        return audit_report_unexpected(&cli->client);
     }
     CLI_TRY(
         lost_decisions_read(&decisions, cli, path, &perimeter_id, response->status->lost_since_s));

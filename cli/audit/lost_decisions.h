@@ -5,10 +5,11 @@
 #ifndef TCCP_CLI_LOST_DECISIONS_H
 #define TCCP_CLI_LOST_DECISIONS_H
 
-#include "cli/audit/audit_client.h"
+#include "cli/common/connect.h"
 #include "cli/common/value.h"
 
 #include "lib/base/table.h"
+#include "lib/client/audit/audit_client.h"
 
 /* It starts as zeroes. */
 struct lost_decisions {

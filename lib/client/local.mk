@@ -4,6 +4,8 @@ LINK_CLIENT = lib/client/libclient.a lib/disk/libdisk.a lib/image/libimage.a lib
 	lib/transport/libtransport.a $(LINK_PROTOCOL) $(LINK_NET) $(LINK_DAEMON) $(ARCHIVE_LIBS) $(LINK_PROFILE_MAKER)
 noinst_LIBRARIES += lib/client/libclient.a
 lib_client_libclient_a_SOURCES = \
+	%D%/audit/audit_client.c %D%/audit/audit_client.h \
+	%D%/audit/audit_history.c %D%/audit/audit_history.h \
 	%D%/backup/backup.h \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
 	%D%/backup/backup_export.c \
