@@ -137,7 +137,7 @@ nobody_noticed() {
 }
 
 @test "the way back works while the level is held" {
-    lab_continue "$(manual upgrade.md 'Go back')"
+    lab_continue "$(manual ../reference/compatibility.md 'Tar archives')"
     hosts_run "$desk/stage"
     nobody_noticed
 }
