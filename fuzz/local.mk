@@ -218,6 +218,11 @@ fuzz_fuzz_policy_change_SOURCES = fuzz/fuzz_policy_change.c fuzz/vm_fuzz.h $(FUZ
 fuzz_fuzz_policy_change_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_policy_change_LDFLAGS = $(LINK_FLAGS_FUZZ)
 
+FUZZ_TARGETS += fuzz/fuzz_verified_memory
+fuzz_fuzz_verified_memory_SOURCES = fuzz/fuzz_verified_memory.c $(FUZZ_DRIVER)
+fuzz_fuzz_verified_memory_LDADD = $(LINK_CLIENT)
+fuzz_fuzz_verified_memory_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
 FUZZ_TARGETS += fuzz/fuzz_vm_labels
 fuzz_fuzz_vm_labels_SOURCES = fuzz/fuzz_vm_labels.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
 fuzz_fuzz_vm_labels_LDADD = $(LINK_PROTOCOL)

@@ -10,19 +10,23 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/size_text.h"
+#include "lib/client/base/wire.h"
+#include "lib/health/host_trait.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static const struct column columns[] = {
     {"NAME", "name", 0},
     {"VERDICT", "verdict", 0},
+    {"REPORTED AS", "reported_as", 0},
     {"REASON", "reason", 0},
     {"LEASE", "lease_left", COLUMN_SECONDS},
     {"POLICY", "policy", 0},
     {"APPRAISED BY", "appraised_by", 0},
-    {"RENEWAL", "renewal", 0},
+    {"RENEWAL", "renewal", COLUMN_WIDE},
     {"CORDONED", "cordoned", 0},
-    {"REGISTRATION", "registration", 0},
+    {"REGISTRATION", "registration", COLUMN_WIDE},
     {"UNMARKED", "unmarked", 0},
     {"DISK LOW", "disk_low", 0},
     {"DRIVE", "drive", 0},
@@ -50,6 +54,7 @@ static const struct column columns[] = {
 static const struct column detail_columns[] = {
     {"NAME", "name", 0},
     {"VERDICT", "verdict", 0},
+    {"REPORTED AS", "reported_as", 0},
     {"REASON", "reason", 0},
     {"DETAIL", "detail", 0},
     {"SINCE", "standing_since", 0},
@@ -170,11 +175,24 @@ static void space_set(struct value *object, const Tccp__NodeStatus *node)
     value_set(object, "space_text", texts);
 }
 
+/* This is the coordinator's word. Only a VM's proof shows that the key holders vouch for it. */
+static const char *reported_kind(const Tccp__NodeStatus *node)
+{
+    for (size_t i = 0; i < node->n_traits; i++) {
+        if (strcmp(node->traits[i], host_trait_name(TRAIT_HOST_PROFILE)) == 0) {
+            return "closed";
+        }
+    }
+    /* A node without a lease has no current appraisal. */
+    return wire_node_state_of(node->state) == WIRE_NODE_LIVE ? "ordinary" : NULL;
+}
+
 static struct value *node_value(const Tccp__NodeStatus *node)
 {
     struct value *object = answer_value(&node->base, node_rules), *attributes = value_object();
 
     cpu_values_set(object, node->cpu);
+    value_set_string(object, "reported_as", reported_kind(node));
     value_set_string(object, "appraised_by", node_appraised_by(node));
     for (size_t i = 0; i < node->n_attributes; i++) {
         value_set_string(attributes, node->attributes[i]->key, node->attributes[i]->value);

@@ -9,15 +9,16 @@
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_folder.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const struct column columns[] = {
     {"NAME", "name", 0},
-    {"VM", "vm", 0},
-    {"PSEUDONYM", "pseudonym", 0},
+    {"VM", "vm", COLUMN_WIDE | COLUMN_ALONE},
+    {"PSEUDONYM", "pseudonym", COLUMN_WIDE},
     {"GENERATION", "generation", 0},
     {"POLICY NUMBER", "policy_number", COLUMN_ALONE},
-    {"IMAGE", "image", 0},
+    {"IMAGE", "image", COLUMN_WIDE | COLUMN_ALONE},
     {"RESCUE IMAGE", "rescue_image", COLUMN_ALONE},
     {"PERSISTENT", "disk_lasts", 0},
     {"HOST PROFILE", "host_profile", 0},
@@ -25,9 +26,9 @@ static const struct column columns[] = {
     {"ROLLBACK SUSPECTED", "rollback_suspected_at", COLUMN_ALONE},
     {"STRICT", "strict", 0},
     {"DEVELOPMENT", "development", 0},
-    {"AUDIT LEAF", "audit_leaf", 0},
-    {"TREE SIZE", "tree_size", 0},
-    {"TREE HEAD", "tree_root", 0},
+    {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
+    {"TREE SIZE", "tree_size", COLUMN_WIDE},
+    {"TREE HEAD", "tree_root", COLUMN_WIDE},
     {"CONFIGURATION", "configuration", COLUMN_WIDE},
     {"PROOF", "proof", COLUMN_WIDE},
     {NULL, NULL, 0},
@@ -41,8 +42,33 @@ static const char *rollback_word(const struct launch_report *report)
     return report->rollback_excluded ? "none" : "unknown";
 }
 
-static struct value *proof_value(const struct verified_proof *proof)
+static bool is_for_people(const struct cli *cli)
 {
+    return cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE;
+}
+
+void protection_set(const struct cli *cli, struct value *object,
+                    const struct vm_protection *protection, const char *name)
+{
+    value_set_string(object, "protection",
+                     is_for_people(cli) ? vm_protection_word(protection)
+                                        : vm_protection_code(protection));
+    value_set_string(object, "protection_text", vm_protection_sentence(protection, name).text);
+}
+
+void protection_print(const struct cli *cli, const struct value *object)
+{
+    if (is_for_people(cli)) {
+        char *text = value_text(value_get(object, "protection_text"));
+
+        (void)printf("%s\n", text);
+        free(text);
+    }
+}
+
+static struct value *proof_value(const struct cli *cli, const struct verified_proof *proof)
+{
+    const struct vm_protection protection = vm_protection_of_verdict(&proof->verdict);
     const struct launch_report *report = &proof->verdict.report;
     struct value *object = value_object();
 
@@ -68,13 +94,15 @@ static struct value *proof_value(const struct verified_proof *proof)
     value_set_hex(object, "tree_root", digest_view(&report->root));
     value_set_hex(object, "configuration", digest_view(&proof->verdict.measurement.configuration));
     value_set_string(object, "proof", *proof->path ? proof->path : NULL);
+    protection_set(cli, object, &protection, proof->name);
     return object;
 }
 
 enum exit_code proof_show(const struct cli *cli, const struct verified_proof *proof)
 {
-    OWN(value) struct value *object = proof_value(proof);
+    OWN(value) struct value *object = proof_value(cli, proof);
 
+    protection_print(cli, object);
     return output_object(cli, object, columns);
 }
 
@@ -147,7 +175,8 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     CLI_TRY(rescue_image_read(cli, &vm.record.rescue_image));
     CLI_TRY(client_proof_verify(&cli->client, &perimeter_id, &vm, bytes_view(&bytes),
                                 profile_demand_of(spec_text_of_options(cli)), &proof));
-    value_add(list, proof_value(&proof));
+    value_add(list, proof_value(cli, &proof));
+    protection_print(cli, value_at(list, value_count(list) - 1));
     return EXIT_DONE;
 }
 

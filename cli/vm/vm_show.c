@@ -8,14 +8,19 @@
 #include "cli/vm/vm_commands.h"
 #include "cli/vm/vm_cpu.h"
 #include "cli/vm/vm_migrate.h"
+#include "cli/vm/vm_proof.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/size_text.h"
 #include "lib/client/base/wire.h"
 #include "lib/client/vm/health_text.h"
 #include "lib/client/vm/migration_text.h"
-#include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_hints.h"
+#include "lib/client/vm/vm_owner.h"
+#include "lib/client/vm/vm_verify.h"
+#include "lib/protocol/vm/vm_labels.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
@@ -23,18 +28,21 @@
 #include <string.h>
 
 enum { QUOTED_LINE_COUNT = 12, PANIC_LINE_COUNT = 40 /* its cause stands above its trace */ };
+enum { SUMMARY_LINE_COUNT = 25, QUOTED_LINE_COUNT_MIN = 3 };
 #define LINUX_PANIC "Kernel panic - "
 
 static const struct column columns[] = {
     {"NAME", "name", 0},
     {"STATE", "state", 0},
-    {"GENERATION", "generation", 0},
-    {"VCPU", "vcpu_count", 0},
-    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"PROTECTION", "protection", 0},
+    {"VERIFIED", "protection_verified_at", COLUMN_ALONE},
+    {"GENERATION", "generation", COLUMN_WIDE},
+    {"VCPU", "vcpu_count", COLUMN_WIDE},
+    {"MEMORY", "memory_size", COLUMN_WIDE | COLUMN_BYTES},
     {"ADDRESS", "addresses", 0},
     {"HEALTH", "health", 0},
     {"GRACE ENDS", "health_grace_ends_at", COLUMN_ALONE},
-    {"SINCE", "changed_at", 0},
+    {"SINCE", "changed_at", COLUMN_WIDE},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", COLUMN_ALONE},
     {"RECOVERY", "recovery", COLUMN_ALONE},
@@ -63,6 +71,31 @@ static const struct column columns[] = {
     {"LABELS", "labels", COLUMN_WIDE | COLUMN_ALONE},
     {"BACKED UP", "backed_up_at", COLUMN_ALONE},
     {NULL, NULL, 0},
+};
+
+/* The default format of `vm get` has one line for each of these that is not empty. */
+static const struct column summary_columns[] = {
+    {"NAME", "name", 0},
+    {"STATE", "state", 0},
+    {"SINCE", "changed_at", 0},
+    {"DETAIL", "detail", 0},
+    {"NEXT", "next", 0},
+    {"RECOVERY", "recovery", 0},
+    {"RESTORE", "restore", 0},
+    {"RESCUE IMAGE", "rescue_image", 0},
+    {"HEALTH", "health", 0},
+    {"GRACE ENDS", "health_grace_ends_at", 0},
+    {"ADDRESS", "addresses", 0},
+    {"ALLOW", "allow", 0},
+    {"VCPU", "vcpu_count", 0},
+    {"MEMORY", "memory_size", COLUMN_BYTES},
+    {"DISK", "disk_text", 0},
+    {"DATA DISKS", "second_disks", 0},
+    {"BACKED UP", "backed_up_at", 0},
+    {"OPTIONS", "options", 0},
+    {"LABELS", "labels", 0},
+    {"NODE", "node", 0},
+    {"LAST ACTION", "last_action", 0},
 };
 
 static const struct answer_rule card_rules[] = {
@@ -163,7 +196,7 @@ static void machine_options_set(struct value *object, const Tccp__VmStatus *vm)
     }
 }
 
-/* `vm get` also has a line for each machine option. */
+/* `vm get -o wide` also has a line for each machine option. */
 static enum exit_code vm_print(const struct cli *cli, const struct value *object)
 {
     struct column all[ARRAY_SIZE(columns) + VM_FIELD_COUNT_MAX] = {0};
@@ -278,52 +311,88 @@ static void listed_labels_read(const Tccp__VmStatus *vm, struct signed_labels *r
     }
 }
 
-/* Only owners get the launch request, without which labels cannot be verified. */
-static enum exit_code labels_confirm(struct client_session *session, const Tccp__VmStatus *vm,
-                                     bool *ret_are_good)
+/* Sets what this client has verified of the VM. */
+static void verification_set(const struct cli *cli, struct value *object, const Tccp__VmStatus *vm,
+                             const struct vm_verification *result, const struct vm_labels *labels)
 {
-    *ret_are_good = true;
-    return vm->signed_labels.len == 0 || session_is_staff(session)
-               ? EXIT_DONE
-               : owned_labels_confirm(session, vm, ret_are_good);
+    value_set(object, "labels", result->has_bad_labels ? value_object() : labels_value(labels));
+    protection_set(cli, object, &result->protection, vm->name);
+    value_set_string(object, "protection_reason", vm_protection_gap_code(&result->protection));
+    value_set_time(object, "protection_verified_at", result->protection.verified_at_s);
 }
 
 struct vm_table {
     struct output_rows rows;
     struct answer_plan plan;
     uint64_t unreviewed_since_s;
+    bool is_filtered;
+    /* For each VM that the filter accepts, in the order of the list. NULL if none is verified. */
+    struct vm_verification *results;
+    size_t next_result;
 };
 
-/* A verification costs a request, so VMs that the filter rejects anyway get none. */
-static enum exit_code row_prepare(void *argument, struct client_session *session,
-                                  Tccp__VmStatus *vm)
+static void vm_table_free(struct vm_table *table)
 {
-    const struct vm_table *table = argument;
-    struct signed_labels document;
-    bool are_good = false;
+    free(table->results);
+}
+DEFINE_OWN_VALUE(vm_table, vm_table_free)
 
-    listed_labels_read(vm, &document);
-    if (label_filter_matches(table->rows.cli, &document.labels)) {
-        CLI_TRY(labels_confirm(session, vm, &are_good));
+/* A verification costs requests, so VMs that the filter rejects anyway get none. */
+static enum exit_code rows_prepare(void *argument, struct client_session *session,
+                                   const Tccp__VmStatus **vms, size_t count)
+{
+    struct vm_table *table = argument;
+    struct signed_labels document;
+    size_t accepted = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (table->is_filtered) {
+            listed_labels_read(vms[i], &document);
+        }
+        if (!table->is_filtered || label_filter_matches(table->rows.cli, &document.labels)) {
+            vms[accepted++] = vms[i];
+        }
     }
-    if (!are_good) {
-        vm->signed_labels.len = 0;
+    table->results = calloc(accepted + 1, sizeof *table->results);
+    ASSERT(table->results);
+    return client_vms_verify(session, vms, accepted, table->results);
+}
+
+/* Further addresses would leave no room for the detail. */
+static void addresses_shorten(struct value *object)
+{
+    const struct value *addresses = value_get(object, "addresses");
+
+    if (value_count(addresses) > 1) {
+        char *first = value_text(value_at(addresses, 0));
+
+        value_set(object, "addresses", value_format("%s +%zu", first, value_count(addresses) - 1));
+        free(first);
     }
-    return EXIT_DONE;
 }
 
 static void row_add(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm)
 {
     struct vm_table *table = argument;
     OWN(value) struct value *object = NULL;
+    struct vm_verification result = {0};
     struct signed_labels document;
 
     listed_labels_read(vm, &document);
     if (!label_filter_matches(table->rows.cli, &document.labels)) {
         return;
     }
+    if (table->results) {
+        result = table->results[table->next_result++];
+    }
+    if (table->is_filtered && result.has_bad_labels) {
+        return;
+    }
     object = vm_shown(table->rows.cli, &table->plan, vm);
-    value_set(object, "labels", labels_value(&document.labels));
+    verification_set(table->rows.cli, object, vm, &result, &document.labels);
+    if (table->rows.cli->format == FORMAT_TABLE) {
+        addresses_shorten(object);
+    }
     name_scope_mark(table->rows.cli, scope, vm->name, vm_listed_owner(vm), object, "name");
     table->unreviewed_since_s = vm->unreviewed_since_s ?: table->unreviewed_since_s;
     output_rows_add(&table->rows, object);
@@ -332,13 +401,14 @@ static void row_add(void *argument, const struct name_scope *scope, const Tccp__
 enum exit_code vm_list(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
-    struct vm_table table = {.rows = output_rows_begin(cli, columns)};
+    OWN(vm_table)
+    struct vm_table table = {.rows = output_rows_begin(cli, columns),
+                             .is_filtered = option_is_set(cli, "label")};
     OWN(table_view) struct table_view *unprinted = table.rows.table;
-    const bool uses_labels =
-        option_is_set(cli, "label") || (cli->format != FORMAT_TABLE && cli->format != FORMAT_NAME);
+    const bool verifies = table.is_filtered || cli->format != FORMAT_NAME;
     /* A failure must not leave half a list, and only a table is held back until its end. */
     const struct vm_list_request request = {option_is_set(cli, "all"), !unprinted, row_add, &table,
-                                            uses_labels ? row_prepare : NULL};
+                                            verifies ? rows_prepare : NULL};
 
     CLI_TRY(label_filter_check(cli));
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &table.plan);
@@ -369,10 +439,15 @@ static struct value *last_lines_of(const struct client_session *session, const T
                : last_lines(bytes_view(&owned.last_words), QUOTED_LINE_COUNT, NULL);
 }
 
-static enum exit_code last_lines_print(const struct cli *cli, const struct value *lines)
+/* Prints at most the last `count` of them. */
+static enum exit_code last_lines_print(const struct cli *cli, const struct value *lines,
+                                       size_t count)
 {
-    (void)printf("\nThe last lines of its console:\n");
-    for (size_t i = 0; i < value_count(lines); i++) {
+    if (value_count(lines) > 0) {
+        (void)printf("\nThe last lines of its console:\n");
+    }
+    for (size_t i = value_count(lines) - min_u64(count, value_count(lines)); i < value_count(lines);
+         i++) {
         char *line = value_text(value_at(lines, i));
 
         (void)printf("  | %s\n", line);
@@ -437,16 +512,60 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
     value_set_string(object, "next", has_next ? vm->disk->next : NULL);
 }
 
-static enum exit_code labels_set(struct client_session *session, const Tccp__VmStatus *vm,
-                                 struct value *object)
+/* Sets the keys that only the summary has. */
+static void summary_set(struct value *object, const Tccp__VmStatus *vm)
 {
-    struct signed_labels document;
-    bool are_good;
+    const bool is_authenticated = !value_is_blank(value_get(object, "disk_authenticated"));
+    struct value *options = value_list();
 
-    CLI_TRY(labels_confirm(session, vm, &are_good));
-    listed_labels_read(vm, &document);
-    value_set(object, "labels", are_good ? labels_value(&document.labels) : value_object());
-    return EXIT_DONE;
+    value_set(object, "disk_text",
+              value_format("%s%s%s%s", vm->disk_size ? size_show_rounded(vm->disk_size).text : "",
+                           vm->disk_size ? ", " : "", vm->disk_lasts ? "persistent" : "ephemeral",
+                           is_authenticated ? "" : ", not authenticated"));
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (field->type == VM_FIELD_OPTION && (vm_options_of_status(vm) & field->option)) {
+            value_add(options, value_string(field->key));
+        }
+    }
+    value_set(object, "options", options);
+    if (vm->n_actions > 0) {
+        const Tccp__VmActionStatus *last = vm->actions[vm->n_actions - 1];
+
+        value_set(object, "last_action",
+                  *last->role
+                      ? value_format("%s, asked by %s (%s)", last->action, last->user, last->role)
+                      : value_format("%s, which no user asked for", last->action));
+    }
+}
+
+/* The console's last lines get the room that is left, but a panic is always quoted in full. */
+static enum exit_code summary_print(const struct cli *cli, struct value *object,
+                                    const Tccp__VmStatus *vm)
+{
+    enum { OTHER_LINE_COUNT = 3 }; /* the sentence, and the heading of the console's lines */
+    struct column shown[ARRAY_SIZE(summary_columns) + 1] = {0};
+    size_t count = 0, room;
+
+    summary_set(object, vm);
+    for (size_t i = 0; i < ARRAY_SIZE(summary_columns); i++) {
+        const struct value *value = value_get(object, summary_columns[i].key);
+
+        if (!value || value_is_blank(value)) {
+            continue;
+        }
+        shown[count++] = summary_columns[i];
+        /* A list would get a line for each item. */
+        if (value_count(value) > 1) {
+            char *text = value_text(value);
+
+            value_set_string(object, summary_columns[i].key, text);
+            free(text);
+        }
+    }
+    CLI_TRY(output_object(cli, object, shown));
+    room = max_u64(SUMMARY_LINE_COUNT - OTHER_LINE_COUNT - count, QUOTED_LINE_COUNT_MIN);
+    return last_lines_print(cli, value_get(object, "last_lines"),
+                            vm->panicked_at_s ? PANIC_LINE_COUNT : room);
 }
 
 enum exit_code vm_get(struct cli *cli)
@@ -455,7 +574,8 @@ enum exit_code vm_get(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *object = NULL;
     const Tccp__VmStatus *vm;
-    const struct value *lines;
+    struct vm_verification result;
+    struct signed_labels document;
     struct answer_plan plan;
 
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -463,7 +583,9 @@ enum exit_code vm_get(struct cli *cli)
     answer_plan_make(&tccp__vm_status__descriptor, vm_rules, &plan);
     object = vm_shown(cli, &plan, vm);
     cpu_values_set(object, vm->cpu);
-    CLI_TRY(labels_set(session, vm, object));
+    CLI_TRY(client_vms_verify(session, &vm, 1, &result));
+    listed_labels_read(vm, &document);
+    verification_set(cli, object, vm, &result, &document.labels);
     next_set(object, vm);
     if (vm->unreviewed_since_s != 0) {
         value_set(object, "recovery", review_request(vm->unreviewed_since_s));
@@ -471,16 +593,16 @@ enum exit_code vm_get(struct cli *cli)
     value_set_string(object, "restore", vm->disk && *vm->disk->restore ? vm->disk->restore : NULL);
     value_set(object, "last_lines", last_lines_of(session, vm));
     value_set(object, "actions", actions_of(vm));
-    lines = value_get(object, "last_lines");
+    protection_print(cli, object);
+    if (cli->format == FORMAT_TABLE) {
+        return summary_print(cli, object, vm);
+    }
     CLI_TRY(vm_print(cli, object));
-    if (cli->format != FORMAT_TABLE && cli->format != FORMAT_WIDE) {
+    if (cli->format != FORMAT_WIDE) {
         return EXIT_DONE;
     }
     if (vm->n_actions > 0) {
         CLI_TRY(actions_print(cli, value_get(object, "actions")));
     }
-    if (value_count(lines) > 0) {
-        CLI_TRY(last_lines_print(cli, lines));
-    }
-    return EXIT_DONE;
+    return last_lines_print(cli, value_get(object, "last_lines"), PANIC_LINE_COUNT);
 }

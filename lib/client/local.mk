@@ -23,6 +23,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/identity.c %D%/base/identity.h \
 	%D%/base/key_file.c %D%/base/key_file.h \
 	%D%/base/launch_record.c %D%/base/launch_record.h \
+	%D%/base/proof_basis.c %D%/base/proof_basis.h \
 	%D%/base/meter.c %D%/base/meter.h \
 	%D%/base/name_list.h \
 	%D%/base/remember.c %D%/base/remember.h \
@@ -95,5 +96,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_query.c %D%/vm/vm_query.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
+	%D%/vm/vm_verify.c %D%/vm/vm_verify.h \
+	%D%/vm/verified_memory.c %D%/vm/verified_memory.h \
 	%D%/vm/vm_wait.c %D%/vm/vm_wait.h
 lib_client_libclient_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS)

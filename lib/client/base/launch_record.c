@@ -2,8 +2,8 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
+#include "lib/client/base/proof_basis.h"
 #include "lib/crypto/entropy.h"
-#include "lib/perimeter/strict_mode.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
 
@@ -123,32 +123,12 @@ enum status launch_record_prove(const struct launch_record *record,
                                 struct refusal *ret_refusal)
 {
     OWN(bundle) struct bundle *bundle = NULL;
-    OWN(public_key) struct public_key *tc_sign = NULL;
-    struct launch_proof_expectation expectation = {
-        .key = key,
-        .cust_sign = bytes_view(&record->cust_sign),
-        .image_manifest = bytes_view(&record->image_manifest),
-        .generation_seen = record->generation,
-        .rescue_image = record->rescue_image,
-    };
+    OWN(proof_basis) struct proof_basis basis = {0};
 
     TRY(proof_bundle_check(record, perimeter_id, &bundle, ret_refusal));
-    TRY(public_key_parse(perimeter_key_view(&bundle->endorsement.tc_sign), &tc_sign));
-    expectation.scope = bundle_scope(bundle);
-    expectation.tc_sign = tc_sign;
-    memcpy(expectation.nonce, record->nonce, sizeof expectation.nonce);
-    TRY(launch_proof_check(proof, &expectation, ret_verdict, ret_refusal));
-    /* Root on an ordinary member can sign any report, so the key holders have to vouch for it. */
-    if (ret_verdict->report.development ||
-        closed_members_check(bytes_view(&record->closed_members), bundle, NULL) != STATUS_OK) {
-        ret_verdict->report.closed_hosts = false;
-        ret_verdict->report.rollback_excluded = false;
-    }
-    if (!ret_verdict->report.closed_hosts ||
-        strict_mode_require(bytes_view(&record->strict), bundle, NULL) != STATUS_OK) {
-        ret_verdict->report.strict = false;
-    }
-    return STATUS_OK;
+    TRY(proof_basis_make(bundle, bytes_view(&record->closed_members), bytes_view(&record->strict),
+                         &basis));
+    return proof_basis_check(&basis, record, key, proof, ret_verdict, ret_refusal);
 }
 
 bool launch_record_disk_lasts(const struct launch_record *record)

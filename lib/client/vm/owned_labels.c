@@ -1,7 +1,5 @@
 #include "lib/client/vm/owned_labels.h"
 
-#include "lib/client/vm/vm_state.h"
-
 enum { LABELS_LEVEL = 8 };
 
 /* Labels stay valid after their signer is removed, but only those that the remover has seen. */
@@ -59,37 +57,11 @@ enum exit_code owned_labels_read(const struct client_context *client, const stru
                               "an owner can set new ones with `tccpctl vm label --replace`");
 }
 
-enum exit_code owned_labels_confirm(struct client_session *session, const Tccp__VmStatus *vm,
-                                    bool *ret_are_verified)
+bool owned_labels_hold(const struct owned_vm *vm, ProtobufCBinaryData document)
 {
-    const struct owner_table owners = listed_vm_owners(vm);
-    const struct digest caller = session_caller(session);
-    OWN(owned_vm) struct owned_vm owned = {0};
-    struct vm_subject subject;
     struct vm_labels labels;
 
-    /* The other roles cannot authenticate a VM, and trust the coordinator for all of it. */
-    if (owner_table_find(&owners, &caller).role != OWNER_ADMIN) {
-        *ret_are_verified = true;
-        return EXIT_DONE;
-    }
-    CLIENT_TRY(vm_subject_of(session_context(session), "verify the labels", vm, &subject));
-    session_restart_timeout(session);
-    CLIENT_TRY(vms_ask_about(session, hex_digest(&subject.vm).text, true, &owned.response));
-    /* A VM that was deleted since the list was made has no labels any more. */
-    if (owned.response->vms->n_vms != 1 || vm_is_in(owned.response->vms->vms[0], WIRE_VM_DELETED)) {
-        *ret_are_verified = false;
-        return EXIT_DONE;
-    }
-    *ret_are_verified =
-        owned_vm_take(session, owned.response->vms->vms[0], &owned, NULL) == STATUS_OK &&
-        digest_equal(&owned.id, &subject.vm) &&
-        document_verify(&owned, vm->signed_labels, &labels, NULL) == STATUS_OK;
-    if (!*ret_are_verified) {
-        client_alert(session_context(session), "labels-unverified",
-                     "the labels of %s cannot be verified, and are ignored", vm->name);
-    }
-    return EXIT_DONE;
+    return document_verify(vm, document, &labels, NULL) == STATUS_OK;
 }
 
 enum exit_code owned_labels_require_level(struct client_session *session)

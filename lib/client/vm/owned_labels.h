@@ -17,11 +17,8 @@ enum exit_code owned_labels_read(const struct client_context *client, const stru
                                  struct vm_labels *ret_labels);
 /* The digest for which the next owner list can vouch. */
 struct digest owned_labels_digest(const struct owned_vm *vm);
-/* For a VM from a list, which lacks its owners, so this asks for them. If the labels fail the
- * verification, it only warns: anybody can make the caller an owner of a VM, and must not be able
- * to break the caller's list that way. */
-enum exit_code owned_labels_confirm(struct client_session *session, const Tccp__VmStatus *vm,
-                                    bool *ret_are_verified);
+/* Whether an owner has signed these labels, which a list showed for the VM. */
+bool owned_labels_hold(const struct owned_vm *vm, ProtobufCBinaryData document);
 
 /* Fails if the perimeter is too old for labels. */
 enum exit_code owned_labels_require_level(struct client_session *session);

@@ -94,6 +94,25 @@ static void page_visit(void *argument)
     }
 }
 
+static enum exit_code page_prepare(struct client_session *session, const struct vm_page *page)
+{
+    const Tccp__VmStatus **listed = calloc(page->vms->n_vms + 1, sizeof(Tccp__VmStatus *));
+    enum exit_code exit_code;
+    size_t count = 0;
+
+    if (!listed) {
+        return client_fail_status(session_context(session), "list the VMs", STATUS_NO_MEMORY);
+    }
+    for (size_t i = 0; i < page->vms->n_vms; i++) {
+        if (is_listed(page->request, page->scope, page->vms->vms[i])) {
+            listed[count++] = page->vms->vms[i];
+        }
+    }
+    exit_code = page->request->prepare(page->request->argument, session, listed, count);
+    free((void *)listed);
+    return exit_code;
+}
+
 enum exit_code client_vm_list(struct client_session *session, const struct vm_list_request *request)
 {
     OWN(admin_response) Tccp__AdminResponse *page = NULL;
@@ -105,10 +124,8 @@ enum exit_code client_vm_list(struct client_session *session, const struct vm_li
                    ? vms_ask_pages(session, list, &page)
                    : vms_ask_after(session, list, (ProtobufCBinaryData){0}, &page));
     CLIENT_TRY(name_scope_read(session, &scope));
-    for (size_t i = 0; request->prepare && i < page->vms->n_vms; i++) {
-        if (is_listed(request, &scope, page->vms->vms[i])) {
-            CLIENT_TRY(request->prepare(request->argument, session, page->vms->vms[i]));
-        }
+    if (request->prepare) {
+        CLIENT_TRY(page_prepare(session, &(struct vm_page){request, &scope, page->vms}));
     }
     while (page->vms->has_more && page->vms->n_vms > 0) {
         OWN(admin_response) Tccp__AdminResponse *last = TAKE(page);

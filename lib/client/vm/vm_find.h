@@ -37,9 +37,10 @@ struct vm_list_request {
     /* The VM is valid during the call, which must not use the session. */
     void (*visit)(void *argument, const struct name_scope *scope, const Tccp__VmStatus *vm);
     void *argument;
-    /* If set, the list is atomic, and this is called for each VM before the first visit. It may use
-     * the session, and change the VM. */
-    enum exit_code (*prepare)(void *argument, struct client_session *session, Tccp__VmStatus *vm);
+    /* If set, the list is atomic, and this is called with all VMs before the first visit. It may
+     * use the session, and overwrite the array. The visits follow in the original order. */
+    enum exit_code (*prepare)(void *argument, struct client_session *session,
+                              const Tccp__VmStatus **vms, size_t count);
 };
 /* Visits the VMs within the caller's name scope. */
 enum exit_code client_vm_list(struct client_session *session,

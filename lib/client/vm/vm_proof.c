@@ -158,14 +158,14 @@ static enum exit_code policy_check(const struct client_session *session,
                : client_refuse(session_context(session), "trust the proof", &refusal);
 }
 
-static enum exit_code fetch(struct client_session *session, const struct launch_record *record,
-                            struct bytes *ret_proof)
+enum exit_code proof_fetch(struct client_session *session, const struct digest *vm,
+                           struct bytes *ret_proof)
 {
     const struct client_context *client = session_context(session);
     Tccp__VmProofGet get = TCCP__VM_PROOF_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    get.vm = protobuf_data(digest_view(&record->vm));
+    get.vm = protobuf_data(digest_view(vm));
     get.report_version = LAUNCH_REPORT_VERSION;
     CLIENT_TRY(session_ask(session, SESSION_READ, "get the proof",
                            ADMIN_REQUEST(vm_proof_get, &get), &response));
@@ -191,7 +191,7 @@ static enum exit_code look(void *argument, const Tccp__VmStatus *vm, bool *ret_i
     if (vm_is_in(vm, WIRE_VM_LAUNCHING)) {
         return EXIT_DONE;
     }
-    exit_code = fetch(question->session, question->record, question->ret_proof);
+    exit_code = proof_fetch(question->session, &question->record->vm, question->ret_proof);
     *ret_is_over = exit_code == EXIT_DONE;
     return session_refusal(question->session) == REFUSAL_NOT_READY ? EXIT_DONE : exit_code;
 }
@@ -207,7 +207,7 @@ static enum exit_code fetch_or_await(struct client_session *session,
     enum exit_code exit_code;
 
     session_keep_refusals(session, true);
-    exit_code = fetch(session, record, ret_proof);
+    exit_code = proof_fetch(session, &record->vm, ret_proof);
     session_keep_refusals(session, false);
     if (session_refusal(session) == REFUSAL_NONE) {
         return exit_code;
@@ -285,8 +285,13 @@ enum exit_code proof_accept(struct client_session *session, const char *record_p
     return proof_finish(client, record, demand, ret_proof);
 }
 
-/* What `vm launch` would have kept, from what the coordinator keeps for a VM's owners. */
-static enum status record_of_owned(const struct owned_vm *owned, struct launch_record *record)
+bool owned_vm_may_be_closed(const struct owned_vm *owned)
+{
+    return owned->epoch == 0 &&
+           guest_format_has(owned->status->guest_version, FEATURE_HOST_PROFILE);
+}
+
+enum status owned_vm_record(const struct owned_vm *owned, struct launch_record *record)
 {
     (void)snprintf(record->name, sizeof record->name, "%s", owned->name);
     record->vm = owned->id;
@@ -304,10 +309,9 @@ enum exit_code owned_vm_prove(struct client_session *session, const struct owned
     const struct client_context *client = session_context(session);
     OWN(bytes) struct bytes proof = {0};
 
-    CLIENT_TRY(client_check(client, "get the proof", record_of_owned(owned, record)));
+    CLIENT_TRY(client_check(client, "get the proof", owned_vm_record(owned, record)));
     CLIENT_TRY(bundle_ask(session, &record->bundle));
-    /* The statement is about the current epoch, and says nothing about a VM from before it. */
-    if (owned->epoch == 0 && guest_format_has(owned->status->guest_version, FEATURE_HOST_PROFILE)) {
+    if (owned_vm_may_be_closed(owned)) {
         CLIENT_TRY(statements_ask(session, &record->closed_members, &record->strict));
     }
     CLIENT_TRY(proof_ask(session, record, wait, &proof));

@@ -72,6 +72,15 @@ enum exit_code proof_accept(struct client_session *session, const char *record_p
 enum exit_code proof_ask(struct client_session *session, const struct launch_record *record,
                          bool wait, struct bytes *ret_proof);
 
+/* Asks once for the proof, and does not verify it. */
+enum exit_code proof_fetch(struct client_session *session, const struct digest *vm,
+                           struct bytes *ret_proof);
+
+/* Whether the statement on closed members applies. It says nothing about VMs of earlier epochs. */
+bool owned_vm_may_be_closed(const struct owned_vm *owned);
+/* Fills in what `vm launch` would have kept, except for the perimeter's documents. */
+WARN_UNUSED enum status owned_vm_record(const struct owned_vm *owned, struct launch_record *record);
+
 /* Fetches and verifies the proof of its current run. *record starts with at most a rescue image,
  * and is to be freed in either case. */
 enum exit_code owned_vm_prove(struct client_session *session, const struct owned_vm *owned,

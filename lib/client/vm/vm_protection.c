@@ -17,7 +17,7 @@ static const struct {
     [PROTECTION_GAP_NO_KEY] = {"no-key", "only an owner with its key can check that"},
     [PROTECTION_GAP_OLD_FORMAT] = {"old-format", "a VM of format 1 needs its launch record"},
     [PROTECTION_GAP_NOT_RUNNING] = {"not-running", "only a running VM has a proof"},
-    [PROTECTION_GAP_NO_PROOF] = {"no-proof", "its node has not sent a proof yet"},
+    [PROTECTION_GAP_NO_PROOF] = {"no-proof", "there is no proof of its current run yet"},
 };
 
 struct vm_protection vm_protection_of_verdict(const struct launch_verdict *verdict)
@@ -59,17 +59,21 @@ const char *vm_protection_gap_code(const struct vm_protection *protection)
 
 struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name)
 {
-    const char *runs = protection->has_ended ? "last ran" : "runs";
     const char *rescue = protection->is_rescue ? " a rescue image" : "";
 
     switch (protection->level) {
     case PROTECTION_STRICT:
-        return phrase_of("%s %s%s on closed hosts in strict mode: their operator cannot read it.",
-                         name, runs, rescue);
+        return phrase_of("%s runs%s on closed hosts in strict mode: their operator cannot read it.",
+                         name, rescue);
     case PROTECTION_CLOSED:
         /* Outside strict mode, the threat model's known gaps forbid a plain "cannot". */
-        return phrase_of("%s %s%s on closed hosts, which are built to keep their operator out.",
-                         name, runs, rescue);
+        if (protection->has_ended) {
+            return phrase_of("When last verified, %s ran on closed hosts, which are built to keep "
+                             "their operator out.",
+                             name);
+        }
+        return phrase_of("%s runs%s on closed hosts, which are built to keep their operator out.",
+                         name, rescue);
     case PROTECTION_ORDINARY:
         /* The VM may be on a closed host, but nothing has kept its key from the others. */
         return phrase_of("%s is not proved to be on closed hosts: assume that root on its hosts "

@@ -101,6 +101,8 @@ exits() {
     [ "$(field carol '[.actions[] | "\(.action):\(.user):\(.role)"] | join(" ")' vm get web)" = \
         "start:carol:customer stop:operator:operator" ]
     exits 0 as carol vm get web
+    [[ $output == *"stop, asked by operator (operator)"* ]]
+    exits 0 as carol vm get web -o wide
     [[ $output == *"ASKED BY"*"stop"*"operator"* ]]
 }
 

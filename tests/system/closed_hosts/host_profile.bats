@@ -65,6 +65,11 @@ proves() {
     [ "$(customer vm proof get "$1" --wait -o json | jq .host_profile)" = "$2" ]
 }
 
+# listed_as VM PROTECTION: in the customer's list, which may use what the client remembers.
+listed_as() {
+    [ "$(customer vm list -o json | jq -r ".[] | select(.name == \"$1\") | .protection")" = "$2" ]
+}
+
 # seal DIRECTORY [OPTION...]
 seal() {
     customer image seal idle.raw --vcpu 1 --memory 32M --no-kernel-profile --out "$@"
@@ -259,6 +264,8 @@ request_renewal() {
     has_profile n1 true
     has_profile n2 true
     has_profile n3 false
+    [ "$(perimeter_json 'map(.reported_as) | join(" ")' node list)" = "closed closed ordinary" ]
+    perimeter_ctl node list | grep -E '^n1 +good +closed '
 }
 
 has_ended() {
@@ -319,6 +326,69 @@ has_ended() {
     [ "$(customer vm proof verify forged/web.proof -o json | jq '.[0].host_profile')" = false ]
 }
 
+@test "lists and proofs say who can read a VM, but not from a closed node alone, and not to an operator" {
+    run -0 customer vm list
+    echo "$output"
+    grep -E '^web +running +closed hosts' <<<"$output"
+    grep -E '^plain +running +root can read' <<<"$output"
+    [ "$(wc -L <<<"$output")" -le 100 ]
+    # Both run on the same closed node.
+    [ "$(perimeter_json '.node + " " + .protection' vm get plain)" = "n1 unverified" ]
+    [ "$(perimeter_json '.node + " " + .protection + " " + .protection_reason' vm get web)" = "n1 unverified no-key" ]
+    for command in "get web" "proof get web" "proof verify image/web.proof"; do
+        # shellcheck disable=SC2086
+        run -0 customer vm $command
+        echo "$output"
+        [ "${lines[0]}" = "web runs on closed hosts, which are built to keep their operator out." ]
+        [ ${#lines[@]} -le 25 ]
+        [[ $output != *@(PSEUDONYM|LEAF|TREE|"CPU FEATURES")* ]]
+    done
+    [[ $(customer vm proof get web -o wide) == *PSEUDONYM*"AUDIT LEAF"*"TREE HEAD"* ]]
+    [[ $(customer vm get plain) == *"assume that root on its hosts can read it"* ]]
+    # The coordinator has signed `closed` in this proof, but the record lacks the key holders' statement.
+    [ "$(customer vm proof verify forged/web.proof -o json | jq -r '.[0].protection')" = ordinary ]
+}
+
+@test "a list remembers its proofs, and survives damage to that file and concurrent runs" {
+    local file inode end pids=()
+
+    listed_as web closed
+    file=$(echo .local/state/tccp/verified/*)
+    inode=$(stat -c %i "$file")
+    listed_as web closed
+    [ "$(stat -c %i "$file")" = "$inode" ]
+    # The last two bytes of an entry have its level. This makes each one `strict`.
+    for ((end = $(stat -c %s "$file"); end > 32; end -= 114)); do
+        printf '\5' | dd "of=$file" bs=1 seek=$((end - 2)) conv=notrunc status=none
+    done
+    listed_as plain ordinary
+    rm "$file"
+    for _ in 1 2 3; do
+        listed_as web closed &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do
+        wait "$pid"
+    done
+    [ "$(echo .local/state/tccp/verified/*)" = "$file" ]
+}
+
+@test "a VM that fails verification is never shown as protected, whatever was remembered" {
+    local file
+
+    listed_as web closed
+    file=.local/state/tccp/owners/$(vm_id web)
+    mkdir -p "${file%/*}"
+    echo damaged >"$file"
+    run -0 customer vm list -q
+    [[ $output == *"cannot verify web"*"damaged file"* ]]
+    grep -E '^web +running +PROOF FAILED' <<<"$output"
+    listed_as web failed
+    listed_as plain ordinary
+    rm "$file"
+    listed_as web closed
+}
+
 @test "the disk engine serves a protected VM's ephemeral disk even in an older format" {
     local old=$TOP_BUILDDIR/releases/3052f1a/build/cli/tccpctl
 
@@ -342,12 +412,18 @@ has_ended() {
 @test "migration, restart, data disks and copies stay on closed nodes" {
     run -1 perimeter_ctl vm migrate web --node n3
     perimeter_ctl vm migrate web --node n2 --wait --timeout 90s
+    eventually 20 tc1 n2 -- listed_as web closed
     proves web true
     for name in web plain; do
         customer vm stop $name --force --yes --wait
         customer vm disk add $name $name-data 1M
         customer vm disk detach $name $name-data --yes
     done
+    # A stopped VM has no proof, so only a client that has seen one can say anything.
+    [[ $(customer vm get web) == "When last verified, web ran on closed hosts"* ]]
+    listed_as plain ordinary
+    rm -r .local/state/tccp/verified
+    listed_as web unverified
     refuses "cannot pass between" customer vm disk attach plain web-data
     refuses "cannot pass between" customer vm disk attach web plain-data
     customer vm disk attach web web-data
@@ -447,9 +523,11 @@ has_ended() {
 }
 
 @test "the trait follows the set that accepts the node, and a staged set gives none" {
+    listed_as web closed
     closed_manifest 3 members2.policy lax.policy node.policy=staged node2.policy
     sign_and_apply --with lax.policy
     eventually 40 tc1 n1 -- has_profile n1 false
+    listed_as web ordinary
     proves web false
     closed_manifest 4 members2.policy lax.policy node.policy node2.policy
     refuses "is withdrawn" sign 2
