@@ -3,9 +3,26 @@
 #include "web/html.h"
 #include "web/route.h"
 
+#include "lib/base/protobuf.h"
+#include "lib/base/text.h"
+
 #include <stdlib.h>
+#include <strings.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Only the whole id of a listed VM leads to its page. */
+static void vm_route_check(const char *word)
+{
+    const struct digest listed = {{0xab}};
+    Tccp__VmStatus vm = TCCP__VM_STATUS__INIT;
+    const Tccp__VmsReply vms = {.n_vms = 1, .vms = (Tccp__VmStatus *[]){&vm}};
+    struct digest id;
+
+    vm.vm = protobuf_data(digest_view(&listed));
+    ASSERT((web_route_vm(&vms, word, &id) == &vm) ==
+           (strcasecmp(word, hex_digest(&listed).text) == 0));
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -26,6 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     ASSERT((web_route_of(&site, "GET", "localhost", text) == ROUTE_PAGE) ==
            (strcmp(text, site.page_path) == 0));
     ASSERT(web_route_of(&site, "GET", text, "/") != ROUTE_PAGE);
+    vm_route_check(text);
     for (int is_staff = 0; is_staff <= 1; is_staff++) {
         OWN(web_sample) struct web_sample sample = {0};
         OWN(writer) struct writer pages = {0};

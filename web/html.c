@@ -2,6 +2,7 @@
 
 #include "lib/base/character.h"
 #include "lib/base/text.h"
+#include "lib/base/time_text.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -101,6 +102,16 @@ struct count_shown count_show(uint64_t count)
         }
         shown.text[at++] = digits[i];
     }
+    return shown;
+}
+
+struct count_shown time_show_brief(uint64_t time_s)
+{
+    const struct time_shown whole = time_show(time_s);
+    struct count_shown shown;
+
+    (void)snprintf(shown.text, sizeof shown.text, "%.10s %.5s UTC", whole.text,
+                   whole.text + sizeof "2026-01-02T" - 1);
     return shown;
 }
 

@@ -28,6 +28,8 @@ struct count_shown {
     char text[32];
 };
 struct count_shown count_show(uint64_t count);
+/* A time to the minute: "2026-01-02 15:04 UTC". */
+struct count_shown time_show_brief(uint64_t time_s);
 /* Bytes to three digits: "11.5G". */
 struct count_shown size_show_brief(uint64_t size);
 

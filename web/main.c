@@ -24,6 +24,7 @@ struct web {
     uv_loop_t loop;
     struct signals *signals;
     struct web_poller *poller;
+    struct web_watcher *watcher;
     struct web_server *servers[2];
     size_t server_count;
 };
@@ -39,8 +40,8 @@ static enum exit_code listen_on(struct web *web, const char *address)
     };
     char error[LISTENER_ERROR_SIZE];
 
-    if (web_server_open(&web->loop, address, site, web->poller, &web->servers[web->server_count],
-                        error) != STATUS_OK) {
+    if (web_server_open(&web->loop, address, site, web->poller, web->watcher,
+                        &web->servers[web->server_count], error) != STATUS_OK) {
         return client_fail(&web->client, EXIT_FAILED, "", "%s", error);
     }
     web->server_count++;
@@ -116,7 +117,9 @@ static enum exit_code serve(struct web *web)
     if (uv_loop_init(&web->loop) != 0 ||
         signals_open(&web->loop, on_stop, on_hangup, web, &web->signals) != STATUS_OK ||
         web_poller_open(&web->loop, &config->settings, config->interval_s, *config->page_address,
-                        &web->poller) != STATUS_OK) {
+                        &web->poller) != STATUS_OK ||
+        web_watcher_open(&web->loop, &config->settings, config->interval_s, &web->watcher) !=
+            STATUS_OK) {
         return client_fail_status(&web->client, "start", STATUS_NO_MEMORY);
     }
     result = config->is_personal ? personal_start(web) : service_start(web);
@@ -126,6 +129,7 @@ static enum exit_code serve(struct web *web)
     while (web->server_count > 0) {
         web_server_close(web->servers[--web->server_count]);
     }
+    web_watcher_close(web->watcher);
     web_poller_close(web->poller);
     signals_close(web->signals);
     (void)uv_run(&web->loop, UV_RUN_DEFAULT);

@@ -3,6 +3,7 @@
 #include "web/html.h"
 #include "web/page_problems.h"
 #include "web/page_table.h"
+#include "web/page_vm.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -112,17 +113,25 @@ static void figures_write(struct writer *out, const struct web_snapshot *snapsho
 
 /* --- the frame --- */
 
-static void head_write(struct writer *out, const struct web_snapshot *snapshot, bool refreshes)
+struct frame {
+    const char *title;
+    const char *tab;          /* the key of the list that the page belongs to, or "" */
+    const Tccp__VmStatus *vm; /* whose page it is, or NULL */
+    uint64_t updated_s;       /* 0: its content is still being fetched */
+    bool can_refresh, is_paused;
+};
+
+static void head_write(struct writer *out, const struct web_snapshot *snapshot,
+                       const struct frame *frame)
 {
     html(out,
          "<!doctype html>\n<html lang=en><meta charset=utf-8>"
          "<meta name=viewport content='width=device-width,initial-scale=1'>"
          "<title>%s &middot; %s</title>",
-         page_verdict_of(snapshot).text,
-         snapshot->status ? snapshot->status->perimeter_name : "TCCP");
-    if (refreshes) {
+         frame->title, snapshot->status ? snapshot->status->perimeter_name : "TCCP");
+    if (frame->can_refresh && !frame->is_paused) {
         html(out, "<meta http-equiv=refresh content=%zu>",
-             (size_t)(snapshot->polled_at_s ? REFRESH_S : 1));
+             (size_t)(frame->updated_s ? REFRESH_S : 1));
     }
     html(out, "<style>");
     writer_view(out, view_string(page_style));
@@ -139,7 +148,7 @@ static void clock_write(struct writer *out, const char *label, uint64_t time_s)
 }
 
 static void header_write(struct writer *out, const struct web_snapshot *snapshot,
-                         const struct page_list *current, bool refreshes)
+                         const struct frame *frame)
 {
     const struct page_list *list;
 
@@ -147,20 +156,24 @@ static void header_write(struct writer *out, const struct web_snapshot *snapshot
          "<header><h1><svg viewBox='0 0 24 24' aria-hidden=true><path d='M12 2l8.7 5v10L12 22l-8.7"
          "-5V7z'/><circle cx=12 cy=12 r=3 /></svg>TCCP <bdi>%s</bdi></h1><p>",
          snapshot->status ? snapshot->status->perimeter_name : "");
-    if (snapshot->polled_at_s) {
-        clock_write(out, "Updated", snapshot->polled_at_s);
+    if (frame->updated_s) {
+        clock_write(out, "Updated", frame->updated_s);
     }
-    if (snapshot->listed_at_s && snapshot->listed_at_s + REFRESH_S < snapshot->polled_at_s) {
+    if (!frame->vm && snapshot->listed_at_s &&
+        snapshot->listed_at_s + REFRESH_S < snapshot->polled_at_s) {
         clock_write(out, "; VMs and events", snapshot->listed_at_s);
     }
-    if (!current) {
-        html(out, " <a href='?view=%s'>%s</a>", refreshes ? "paused" : "",
-             refreshes ? "Pause" : "Resume");
+    if (frame->can_refresh) {
+        html(out, " <a href='?view=%s", frame->is_paused ? "" : "paused");
+        if (frame->vm) {
+            html(out, "&amp;vm=%s", page_vm_id(frame->vm).text);
+        }
+        html(out, "'>%s</a>", frame->is_paused ? "Resume" : "Pause");
     }
-    html(out, "</p><nav><a href='?' aria-current=%s>Overview</a>", current ? "false" : "page");
+    html(out, "</p><nav><a href='?' aria-current=%s>Overview</a>", *frame->tab ? "false" : "page");
     for (size_t i = 0; (list = page_list_at(snapshot, i)); i++) {
         html(out, "<a href='?view=%s' aria-current=%s>%s</a>", list->key,
-             list == current ? "page" : "false", list->title);
+             strcmp(list->key, frame->tab) == 0 ? "page" : "false", list->title);
     }
     html(out, "</nav></header>\n");
     if (snapshot->status && snapshot->status->development) {
@@ -200,21 +213,48 @@ void page_write(struct writer *out, const struct web_snapshot *snapshot,
                 const struct page_query *query)
 {
     const struct page_list *list = page_list_at(snapshot, 0);
-    bool refreshes;
+    const struct page_verdict verdict = page_verdict_of(snapshot);
+    struct frame frame = {verdict.text, .updated_s = snapshot->polled_at_s,
+                          .is_paused = strcmp(query->view, "paused") == 0};
 
     for (size_t i = 1; list && strcmp(list->key, query->view) != 0; i++) {
         list = page_list_at(snapshot, i);
     }
     /* A list does not reload, because that would clear what is being typed into its form. */
-    refreshes = !list && strcmp(query->view, "paused") != 0;
-    head_write(out, snapshot, refreshes);
-    header_write(out, snapshot, list, refreshes);
+    frame.can_refresh = !list;
+    frame.tab = list ? list->key : "";
+    head_write(out, snapshot, &frame);
+    header_write(out, snapshot, &frame);
     html(out, "<main class=%s>\n", list ? "list" : "overview");
     if (list) {
         page_table_write(out, snapshot, list, query);
     } else {
         overview_write(out, snapshot);
     }
+    html(out, "</main>\n");
+    footer_write(out, snapshot->status);
+}
+
+void page_write_for_vm(struct writer *out, const struct web_snapshot *snapshot,
+                       const struct page_query *query, const Tccp__VmStatus *listed,
+                       const struct web_detail *detail)
+{
+    struct frame frame = {
+        .title = listed ? listed->name : "VM",
+        .tab = "vms",
+        .vm = listed,
+        .updated_s = snapshot->polled_at_s,
+        .can_refresh = true,
+        .is_paused = detail && strcmp(query->view, "paused") == 0,
+    };
+
+    if (listed) {
+        frame.updated_s = detail ? detail->at_s : 0;
+    }
+    head_write(out, snapshot, &frame);
+    header_write(out, snapshot, &frame);
+    html(out, "<main class=vm>\n");
+    page_vm_write(out, snapshot, listed, detail);
     html(out, "</main>\n");
     footer_write(out, snapshot->status);
 }

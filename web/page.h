@@ -9,7 +9,7 @@
 #ifndef TCCP_WEB_PAGE_H
 #define TCCP_WEB_PAGE_H
 
-#include "web/snapshot.h"
+#include "web/detail.h"
 
 #include "lib/base/bytes.h"
 
@@ -21,6 +21,10 @@ struct page_query {
 };
 void page_write(struct writer *out, const struct web_snapshot *snapshot,
                 const struct page_query *query);
+/* The page of one VM. page_vm.h describes `listed` and `detail`. */
+void page_write_for_vm(struct writer *out, const struct web_snapshot *snapshot,
+                       const struct page_query *query, const Tccp__VmStatus *listed,
+                       const struct web_detail *detail);
 
 /* A Content-Security-Policy that allows only the page's style sheet and its search form. */
 struct page_policy {

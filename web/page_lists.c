@@ -10,6 +10,7 @@
 #include "lib/client/vm/health_text.h"
 #include "lib/client/vm/usage_rates.h"
 #include "lib/client/vm/vm_state.h"
+#include "lib/health/host_trait.h"
 #include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/vm/vm_labels.h"
 
@@ -34,7 +35,7 @@ static void text_cell(struct writer *out, const char *text)
     html(out, "<td>%s", *text ? text : "–");
 }
 
-static void age_cell(struct writer *out, const struct web_snapshot *snapshot, uint64_t time_s)
+void page_age_cell(struct writer *out, const struct web_snapshot *snapshot, uint64_t time_s)
 {
     /* The times are the coordinator's, so the age is by its clock too. */
     const uint64_t now = snapshot->status ? snapshot->status->now_s : snapshot->polled_at_s;
@@ -81,16 +82,16 @@ static bool is_plain_word(const char *name)
     return *name != '\0';
 }
 
-static void vm_command(struct page_note *note, const struct web_snapshot *snapshot,
-                       const char *verb, const Tccp__VmStatus *vm)
+void page_vm_command(struct page_note *note, const struct web_snapshot *snapshot, const char *words,
+                     const Tccp__VmStatus *vm)
 {
     const bool is_own = view_equal(protobuf_view(vm->customer), digest_view(&snapshot->caller));
 
     if (is_plain_word(vm->name) && (is_own || is_plain_word(vm->customer_name))) {
-        (void)snprintf(note->command, sizeof note->command, "tccpctl vm %s %s%s%s", verb, vm->name,
+        (void)snprintf(note->command, sizeof note->command, "tccpctl %s %s%s%s", words, vm->name,
                        is_own ? "" : " --owner ", is_own ? "" : vm->customer_name);
     } else {
-        (void)snprintf(note->command, sizeof note->command, "tccpctl vm %s %s", verb,
+        (void)snprintf(note->command, sizeof note->command, "tccpctl %s %s", words,
                        hex_short(protobuf_view(vm->vm)).text);
     }
 }
@@ -115,6 +116,16 @@ static const Tccp__NodeSpace *fullest_space(const Tccp__NodeStatus *node)
         }
     }
     return fullest;
+}
+
+bool page_node_is_closed(const Tccp__NodeStatus *node)
+{
+    for (size_t i = 0; i < node->n_traits; i++) {
+        if (strcmp(node->traits[i], host_trait_name(TRAIT_HOST_PROFILE)) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static struct page_item node_item(const struct web_snapshot *snapshot, size_t index)
@@ -144,6 +155,12 @@ static void node_cells(struct writer *out, const struct web_snapshot *snapshot,
     const Tccp__NodeSpace *space = fullest_space(node);
     const enum refusal_code reason = refusal_of_name(node->reason);
 
+    if (page_node_is_closed(node)) {
+        text_cell(out, "closed");
+    } else {
+        /* A node without a lease has no current appraisal. */
+        text_cell(out, wire_node_state_of(node->state) == WIRE_NODE_LIVE ? "ordinary" : "");
+    }
     meter_cell(out, node->memory_taken, node->memory_size, true);
     if (space && space->free <= space->size) {
         meter_cell(out, space->size - space->free, space->size, true);
@@ -242,7 +259,7 @@ static enum tone health_tone(const Tccp__VmStatus *vm)
     return verdict_tone(wire_verdict_of(vm->health), vm->health_stale);
 }
 
-static enum tone condition_tone(const char *condition)
+enum tone page_condition_tone(const char *condition)
 {
     if (!*condition) {
         return TONE_IDLE;
@@ -268,7 +285,7 @@ static enum tone condition_tone(const char *condition)
     return TONE_BUSY;
 }
 
-static enum tone state_tone(const Tccp__VmStatus *vm)
+enum tone page_vm_state_tone(const Tccp__VmStatus *vm)
 {
     switch (wire_vm_state_of(vm->state)) {
     case WIRE_VM_RUNNING:
@@ -289,7 +306,7 @@ static enum tone state_tone(const Tccp__VmStatus *vm)
     return TONE_WARN;
 }
 
-static const char *vm_address(const Tccp__VmStatus *vm)
+const char *page_vm_address(const Tccp__VmStatus *vm)
 {
     if (vm->n_cards == 0) {
         return "";
@@ -297,27 +314,57 @@ static const char *vm_address(const Tccp__VmStatus *vm)
     return *vm->cards[0]->address ? vm->cards[0]->address : vm->cards[0]->address6;
 }
 
+struct hex_digest page_vm_id(const Tccp__VmStatus *vm)
+{
+    struct digest id;
+
+    if (digest_of_view(protobuf_view(vm->vm), &id) != STATUS_OK) {
+        id = (struct digest){{0}};
+    }
+    return hex_digest(&id);
+}
+
+enum tone page_protection_tone(const struct vm_protection *protection)
+{
+    if (vm_protection_is_protected(protection)) {
+        return TONE_GOOD;
+    }
+    if (protection->level == PROTECTION_UNVERIFIED) {
+        return TONE_IDLE;
+    }
+    return protection->level == PROTECTION_FAILED ? TONE_BAD : TONE_WARN;
+}
+
+enum tone page_vm_tone(const Tccp__VmStatus *vm)
+{
+    const enum tone tone = worse(page_vm_state_tone(vm), page_condition_tone(vm->disk_condition));
+
+    if (vm->panicked_at_s || health_tone(vm) == TONE_BAD) {
+        return TONE_BAD;
+    }
+    if (*vm->network_problem || *vm->boot_condition || wire_detail_is_unconfirmed(vm)) {
+        return worse(tone, TONE_WARN);
+    }
+    return tone;
+}
+
 static struct page_item vm_item(const struct web_snapshot *snapshot, size_t index)
 {
     const Tccp__VmStatus *vm = snapshot->vms->vms[index];
-    struct page_item item = {
+    const struct vm_protection protection = web_verification_at(snapshot, index).protection;
+
+    return (struct page_item){
         .name = vm_is_in(vm, WIRE_VM_DELETED) ? NULL : vm->name,
         .state = vm_state_word(vm),
-        .is_state_good = state_tone(vm) == TONE_GOOD,
-        .tone = worse(state_tone(vm), condition_tone(vm->disk_condition)),
-        .keywords = {vm->customer_name, vm_address(vm), vm->health,
-                     snapshot->is_staff ? vm->node : NULL},
+        .is_state_good = page_vm_state_tone(vm) == TONE_GOOD,
+        .tone = protection.level == PROTECTION_FAILED ? TONE_BAD : page_vm_tone(vm),
+        .keywords = {vm->customer_name, page_vm_address(vm), vm->health,
+                     snapshot->is_staff ? vm->node : vm_protection_word(&protection)},
+        .vm = vm,
     };
-
-    if (vm->panicked_at_s || health_tone(vm) == TONE_BAD) {
-        item.tone = TONE_BAD;
-    } else if (*vm->network_problem || *vm->boot_condition || wire_detail_is_unconfirmed(vm)) {
-        item.tone = worse(item.tone, TONE_WARN);
-    }
-    return item;
 }
 
-static void vm_note(const Tccp__VmStatus *vm, struct page_note *note)
+void page_vm_note(const Tccp__VmStatus *vm, struct page_note *note)
 {
     note_add(note, "%s", vm->detail);
     note_add(note, "%s", vm->network_problem);
@@ -335,32 +382,35 @@ static void vm_note(const Tccp__VmStatus *vm, struct page_note *note)
     }
 }
 
-/* The page shows them as the coordinator lists them, without verifying the signature. */
-static void labels_cell(struct writer *out, const Tccp__VmStatus *vm)
+bool page_vm_labels_write(struct writer *out, const Tccp__VmStatus *vm)
 {
     struct signed_labels document;
 
     if (signed_labels_parse(protobuf_view(vm->signed_labels), &document, NULL) != STATUS_OK ||
         document.labels.count == 0) {
-        text_cell(out, "");
-        return;
+        return false;
     }
-    html(out, "<td>");
     for (unsigned i = 0; i < document.labels.count; i++) {
         html(out, "%s<bdi>%s=%s</bdi>", i > 0 ? ", " : "", document.labels.items[i].key,
              document.labels.items[i].value);
     }
+    return true;
 }
 
 static void vm_cells(struct writer *out, const struct web_snapshot *snapshot,
                      const struct page_item *item, struct page_note *note)
 {
     const Tccp__VmStatus *vm = snapshot->vms->vms[item->index];
+    const struct vm_verification verification = web_verification_at(snapshot, item->index);
 
     if (snapshot->is_staff) {
         text_cell(out, vm->node);
+    } else {
+        html(out, "<td><span class='state %s'>%s</span>",
+             tone_class(page_protection_tone(&verification.protection)),
+             vm_protection_word(&verification.protection));
     }
-    text_cell(out, vm_address(vm));
+    text_cell(out, page_vm_address(vm));
     text_cell(out, vm->customer_name);
     html(out, "<td>%zu vCPU, %s", (size_t)vm->vcpu_count, size_show_brief(vm->memory_size).text);
     if (*vm->health) {
@@ -369,13 +419,16 @@ static void vm_cells(struct writer *out, const struct web_snapshot *snapshot,
     } else {
         text_cell(out, "");
     }
-    age_cell(out, snapshot, vm->changed_at_s);
+    page_age_cell(out, snapshot, vm->changed_at_s);
     if (!snapshot->is_staff) {
-        labels_cell(out, vm);
+        html(out, "<td>");
+        if (verification.has_bad_labels || !page_vm_labels_write(out, vm)) {
+            html(out, "%s", verification.has_bad_labels ? "not authentic" : "–");
+        }
     }
     if (item->tone <= TONE_WARN) {
-        vm_note(vm, note);
-        vm_command(note, snapshot, "get", vm);
+        page_vm_note(vm, note);
+        page_vm_command(note, snapshot, "vm get", vm);
     }
 }
 
@@ -404,7 +457,7 @@ static void usage_cells(struct writer *out, const struct web_snapshot *snapshot,
     if (*usage->failure) {
         html(out, "<td colspan=4>");
         note_add(note, "%s", usage->failure);
-        vm_command(note, snapshot, "stats", usage->vm);
+        page_vm_command(note, snapshot, "vm stats", usage->vm);
         return;
     }
     for (enum page_graph graph = 0; graph < GRAPH_COUNT; graph++) {
@@ -457,7 +510,7 @@ static struct disk_row disk_row_at(const struct web_snapshot *snapshot, size_t i
 static struct page_item disk_item(const struct web_snapshot *snapshot, size_t index)
 {
     const struct disk_row disk = disk_row_at(snapshot, index);
-    struct page_item item = {disk.name, disk.condition, condition_tone(disk.condition),
+    struct page_item item = {disk.name, disk.condition, page_condition_tone(disk.condition),
                              .keywords = {disk.kind, disk.vm, disk.owner}};
 
     if (!*disk.condition) {
@@ -498,7 +551,7 @@ static void verdict_cells(struct writer *out, const struct web_snapshot *snapsho
     const Tccp__VmStatus *vm = snapshot->vms->vms[item->index];
 
     text_cell(out, vm->health_property);
-    age_cell(out, snapshot, vm->health_at_s);
+    page_age_cell(out, snapshot, vm->health_at_s);
     if (*vm->health_response) {
         note_add(note, "the response of its policy: %s", vm->health_response);
     }
@@ -509,9 +562,8 @@ static size_t reports_count(const struct web_snapshot *snapshot)
     return snapshot->reports ? snapshot->report_count : PAGE_COUNT_UNKNOWN;
 }
 
-static struct page_item report_item(const struct web_snapshot *snapshot, size_t index)
+struct page_item page_report_item(const struct web_report *report)
 {
-    const struct web_report *report = &snapshot->reports[index];
     const enum health_verdict verdict = report->content.verdict;
 
     if (*report->failure) {
@@ -522,16 +574,21 @@ static struct page_item report_item(const struct web_snapshot *snapshot, size_t 
         verdict_tone(verdict, report->is_stale), .keywords = {report->content.property}};
 }
 
+static struct page_item report_item(const struct web_snapshot *snapshot, size_t index)
+{
+    return page_report_item(&snapshot->reports[index]);
+}
+
 static void report_cells(struct writer *out, const struct web_snapshot *snapshot,
                          const struct page_item *item, struct page_note *note)
 {
     const struct web_report *report = &snapshot->reports[item->index];
 
     text_cell(out, report->content.property);
-    age_cell(out, snapshot, report->content.time_s);
+    page_age_cell(out, snapshot, report->content.time_s);
     if (item->tone <= TONE_WARN) {
         note_add(note, "%s", *report->failure ? report->failure : report->content.findings.text);
-        vm_command(note, snapshot, "health", report->vm);
+        page_vm_command(note, snapshot, "vm health", report->vm);
     }
 }
 
@@ -564,7 +621,7 @@ static void event_cells(struct writer *out, const struct web_snapshot *snapshot,
 {
     const Tccp__Event *event = event_at(snapshot, item->index);
 
-    age_cell(out, snapshot, event->time_s);
+    page_age_cell(out, snapshot, event->time_s);
     text_cell(out, event->actor);
     if (snapshot->is_staff) {
         text_cell(out, event->node);
@@ -636,7 +693,7 @@ _Static_assert(WEB_VERIFIED_VM_COUNT_MAX == 20, "the remarks below name this num
 
 /* clang-format off */
 static const struct page_list lists[] = {
-    {"nodes", "Nodes", FOR_STAFF, {"Name", "Verdict", "Memory", "Disk", "Policy"},
+    {"nodes", "Nodes", FOR_STAFF, {"Name", "Verdict", "Host", "Memory", "Disk", "Policy"},
      .if_empty = "The manifest names no nodes.",
      .overview_count = 6, .count = nodes_count, .item = node_item, .cells = node_cells},
     {"members", "Members", FOR_STAFF, {"Name", "State", "Address", "Version"},
@@ -647,7 +704,7 @@ static const struct page_list lists[] = {
      .if_empty = "No customer has a VM.",
      .overview_count = 10, .count = vms_count, .item = vm_item, .cells = vm_cells},
     {"vms", "VMs", FOR_CUSTOMERS,
-     {"Name", "State", "Address", "Owner", "Size", "Health", "Changed", "Labels"},
+     {"Name", "State", "Protection", "Address", "Owner", "Size", "Health", "Changed", "Labels"},
      .if_empty = "You have no VMs. Launch one with `tccpctl vm launch IMAGE --name NAME`",
      .overview_count = 10, .count = vms_count, .item = vm_item, .cells = vm_cells},
     {"usage", "Usage", FOR_CUSTOMERS, {"VM", "State", "CPU", "Disk", "Network", "Period"},

@@ -2,6 +2,7 @@
 
 #include "web/html.h"
 
+#include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/cluster/problems.h"
 
@@ -78,6 +79,37 @@ static void members_visit(struct problem_pass *pass)
     }
 }
 
+/* Counts the VMs whose protection has this tone. For staff, every VM is unverified. */
+static size_t protections_count(const struct web_snapshot *snapshot, enum tone tone)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; snapshot->vms && i < snapshot->vms->n_vms; i++) {
+        const struct vm_protection protection = web_verification_at(snapshot, i).protection;
+
+        count += !vm_is_in(snapshot->vms->vms[i], WIRE_VM_DELETED) &&
+                 page_protection_tone(&protection) == tone;
+    }
+    return count;
+}
+
+static void protections_visit(struct problem_pass *pass)
+{
+    const size_t count = protections_count(pass->snapshot, pass->tone);
+    const bool has_failed = pass->tone == TONE_BAD;
+
+    if (count > 0) {
+        problem_add(pass, pass->tone,
+                    phrase_of(has_failed ? "VMs have failed verification (%zu)"
+                                         : "VMs can be read by root on their hosts (%zu)",
+                              count)
+                        .text,
+                    has_failed ? "assume that others can read them; the page of each says why"
+                               : "keep secrets out of them; only a VM that was launched with "
+                                 "`--needs-host-profile` is kept on closed hosts");
+    }
+}
+
 static void problems_visit(struct problem_pass *pass)
 {
     const struct web_snapshot *snapshot = pass->snapshot;
@@ -99,6 +131,7 @@ static void problems_visit(struct problem_pass *pass)
         problem_add(pass, TONE_WARN, "VMs are paused", "`tccpctl vm list` says why");
     }
     members_visit(pass);
+    protections_visit(pass);
     for (size_t i = 0; i < snapshot->report_count; i++) {
         if (*snapshot->reports[i].failure) {
             problem_add(pass, TONE_BAD, "health reports could not be verified",
@@ -133,11 +166,32 @@ struct page_verdict page_verdict_of(const struct web_snapshot *snapshot)
         return (struct page_verdict){TONE_BAD, "No status from the coordinator"};
     }
     if (pass.count == 0) {
-        return (struct page_verdict){TONE_GOOD, "No problems reported"};
+        /* Otherwise the coordinator could turn the page green by withholding a proof. */
+        return (struct page_verdict){protections_count(snapshot, TONE_IDLE) ? TONE_IDLE : TONE_GOOD,
+                                     "No problems reported"};
     }
     (void)snprintf(verdict.text, sizeof verdict.text, "%zu %s attention", pass.count,
                    pass.count == 1 ? "problem needs" : "problems need");
     return verdict;
+}
+
+static void unverified_write(struct writer *out, const struct web_snapshot *snapshot)
+{
+    const size_t count = protections_count(snapshot, TONE_IDLE);
+    size_t closed_count = 0;
+
+    if (count > 0 && !snapshot->is_staff) {
+        html(out, "<p>Who can read %s of your VMs is not verified. The page of each says why.",
+             count_show(count).text);
+    } else if (count > 0 && snapshot->nodes) {
+        for (size_t i = 0; i < snapshot->nodes->n_nodes; i++) {
+            closed_count += page_node_is_closed(snapshot->nodes->nodes[i]);
+        }
+        html(out,
+             "<p>Only a VM’s owners can verify who can read it. Closed nodes: %s of %s. Root can "
+             "read the VMs on an ordinary node.",
+             count_show(closed_count).text, count_show(snapshot->nodes->n_nodes).text);
+    }
 }
 
 void page_problems_write(struct writer *out, const struct web_snapshot *snapshot)
@@ -152,5 +206,6 @@ void page_problems_write(struct writer *out, const struct web_snapshot *snapshot
     if (pass.count > SHOWN_COUNT_MAX) {
         html(out, "<p><code>tccpctl status</code> shows %zu more.", pass.count - SHOWN_COUNT_MAX);
     }
+    unverified_write(out, snapshot);
     html(out, "</section>\n");
 }

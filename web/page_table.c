@@ -68,8 +68,14 @@ static size_t rows_write(struct writer *out, const struct selection *selection, 
         const struct page_item *item = &selection->items[i];
         struct page_note note = {"", ""};
 
-        html(out, "\n<tbody class=%s><tr><th scope=row>%s<td><span class='state%s'>%s</span>",
-             tone_class(item->tone), item->name, item->is_state_good ? " good" : "", item->state);
+        html(out, "\n<tbody class=%s><tr><th scope=row>", tone_class(item->tone));
+        if (item->vm) {
+            html(out, "<a href='?vm=%s'>%s</a>", page_vm_id(item->vm).text, item->name);
+        } else {
+            html(out, "%s", item->name);
+        }
+        html(out, "<td><span class='state%s'>%s</span>", item->is_state_good ? " good" : "",
+             item->state);
         list->cells(out, selection->snapshot, item, &note);
         if (*note.text || *note.command) {
             html(out, "<tr class=note><td colspan=%zu><bdi>%s</bdi>", columns, note.text);

@@ -7,12 +7,13 @@
 #include "lib/client/vm/vm_find.h"
 #include "lib/settings/user_key.h"
 #include "lib/transport/address.h"
+#include "lib/transport/timer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <uv.h>
 
-enum { ANSWER_TIMEOUT_S = 5, LIST_TIMEOUT_S = 15, EVENT_COUNT = 200 };
+enum { ANSWER_TIMEOUT_S = 5, LIST_TIMEOUT_S = 15, VERIFY_TIMEOUT_MS = 8000, EVENT_COUNT = 200 };
 
 struct member_probe {
     char name[NAME_LENGTH_MAX + 1], address[ADDRESS_TEXT_SIZE];
@@ -24,6 +25,7 @@ struct member_probe {
 struct polled_lists {
     uint64_t at_s;
     Tccp__AdminResponse *vms, *disks, *quotas, *events;
+    struct vm_verification *verifications;
     struct web_report *reports;
     size_t report_count;
     struct web_usage *usages;
@@ -44,8 +46,21 @@ struct web_poll {
     size_t member_count;
 };
 
-static enum exit_code session_open(const struct user_settings *settings, bool bare,
-                                   struct client_session **ret_session)
+struct client_context web_context_of(const struct user_settings *settings,
+                                     struct client_failure *failure)
+{
+    struct client_context client = *settings->client;
+
+    /* The page shows what is wrong. An alert would be repeated in the terminal at every poll. */
+    client.listener.on_event = NULL;
+    client.quiet = true;
+    client.timeout_s = ANSWER_TIMEOUT_S;
+    client.failure = failure;
+    return client;
+}
+
+enum exit_code web_session_open(const struct user_settings *settings, bool bare,
+                                struct client_session **ret_session)
 {
     struct session_config config = {.relay = NULL};
 
@@ -80,6 +95,39 @@ static enum exit_code status_ask(struct client_session *session, Tccp__AdminResp
 
 /* --- the leader --- */
 
+static bool deadline_has_passed(void *argument)
+{
+    return time_boot_ms() >= *(const uint64_t *)argument;
+}
+
+/* The VMs that this does not reach in time stay unverified. The library remembers its results, so
+ * the next poll gets further. */
+static enum exit_code verifications_ask(struct web_poll *poll)
+{
+    const Tccp__VmsReply *vms = poll->lists.vms->vms;
+    uint64_t deadline_ms = time_boot_ms() + VERIFY_TIMEOUT_MS;
+    struct client_context client = poll->client;
+    struct user_settings settings = poll->settings;
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *status = NULL;
+    enum exit_code result;
+
+    poll->lists.verifications = calloc(vms->n_vms + 1, sizeof *poll->lists.verifications);
+    if (!poll->lists.verifications) {
+        return client_fail_status(&client, "verify the VMs", STATUS_NO_MEMORY);
+    }
+    client.listener =
+        (struct client_listener){.is_cancelled = deadline_has_passed, .argument = &deadline_ms};
+    settings.client = &client;
+    CLIENT_TRY(web_session_open(&settings, false, &session));
+    session_heed_interruptions(session, true);
+    /* A session knows whose it is only after its first answer. */
+    CLIENT_TRY(status_ask(session, &status));
+    result = client_vms_verify(session, (const Tccp__VmStatus *const *)vms->vms, vms->n_vms,
+                               poll->lists.verifications);
+    return deadline_has_passed(&deadline_ms) ? EXIT_DONE : result;
+}
+
 static enum exit_code lists_ask(struct web_poll *poll, struct client_session *session)
 {
     OWN(admin_response) Tccp__AdminResponse *disks = NULL;
@@ -103,6 +151,7 @@ static enum exit_code lists_ask(struct web_poll *poll, struct client_session *se
     }
     result = ask(session, "get the quota", ADMIN_EMPTY(quotas_list), &lists->quotas);
     CLIENT_TRY(unless_refused(session, result));
+    CLIENT_TRY(verifications_ask(poll));
     CLIENT_TRY(web_reports_ask(session, lists->vms->vms, &lists->reports, &lists->report_count));
     return web_usages_ask(session, lists->vms->vms, &lists->usages, &lists->usage_count);
 }
@@ -120,7 +169,7 @@ static enum exit_code leader_ask(struct web_poll *poll, bool with_lists)
 {
     OWN(client_session) struct client_session *session = NULL;
 
-    CLIENT_TRY(session_open(&poll->settings, false, &session));
+    CLIENT_TRY(web_session_open(&poll->settings, false, &session));
     /* Any member answers the first request. The second one leads to the leader, whose status is
      * more complete. */
     CLIENT_TRY(status_ask(session, &poll->status));
@@ -141,7 +190,7 @@ static enum exit_code enroll(const struct user_settings *settings)
     OWN(bytes) struct bytes der = {0};
     struct certificate certificate;
 
-    CLIENT_TRY(session_open(settings, true, &session));
+    CLIENT_TRY(web_session_open(settings, true, &session));
     CLIENT_TRY(session_enroll(session, "enroll", &der, &certificate));
     return identity_store_certificate(settings->client, session_identity(session),
                                       bytes_view(&der));
@@ -206,7 +255,7 @@ static void member_ask(void *argument)
     settings.client = &client;
     settings.addresses[0] = member->address;
     settings.address_count = 1;
-    if (session_open(&settings, false, &session) == EXIT_DONE &&
+    if (web_session_open(&settings, false, &session) == EXIT_DONE &&
         status_ask(session, &member->status) == EXIT_DONE) {
         (void)ask(session, "get the metrics", ADMIN_EMPTY(metrics_get), &member->metrics);
     }
@@ -242,10 +291,7 @@ struct web_poll *web_poll_run(const struct user_settings *settings, const struct
     }
     poll->settings = *settings;
     poll->settings.client = &poll->client;
-    poll->client = *settings->client;
-    poll->client.quiet = true;
-    poll->client.timeout_s = ANSWER_TIMEOUT_S;
-    poll->client.failure = &poll->failure;
+    poll->client = web_context_of(settings, &poll->failure);
     poll->is_staff = previous && previous->is_staff;
     poll->result = coordinator_ask(poll, with_lists);
     if (poll->is_staff) {
@@ -305,6 +351,7 @@ struct web_snapshot web_poll_snapshot(const struct web_poll *poll)
         .references = REPLY(poll->references, references),
         .listed_at_s = poll->lists.at_s,
         .vms = REPLY(poll->lists.vms, vms),
+        .verifications = poll->lists.verifications,
         .disks = REPLY(poll->lists.disks, disks),
         .quotas = REPLY(poll->lists.quotas, quotas),
         .events = REPLY(poll->lists.events, events),
@@ -335,6 +382,7 @@ void web_poll_free(struct web_poll *poll)
     admin_response_cleanup(&poll->lists.disks);
     admin_response_cleanup(&poll->lists.quotas);
     admin_response_cleanup(&poll->lists.events);
+    free(poll->lists.verifications);
     free(poll->lists.reports);
     free(poll->lists.usages);
     free(poll);

@@ -13,6 +13,14 @@
 
 struct web_poll;
 
+/* A copy of the settings' context for a worker thread. It prints nothing, has a short timeout, and
+ * puts its failures into *failure. */
+struct client_context web_context_of(const struct user_settings *settings,
+                                     struct client_failure *failure);
+/* A bare session is for enrolling. */
+enum exit_code web_session_open(const struct user_settings *settings, bool bare,
+                                struct client_session **ret_session);
+
 /* Blocks, and only reads `previous`, which may be NULL. Returns NULL if memory has run out. */
 struct web_poll *web_poll_run(const struct user_settings *settings, const struct web_poll *previous,
                               bool with_lists);

@@ -1,6 +1,9 @@
 #include "web/route.h"
 
+#include "lib/base/protobuf.h"
 #include "lib/base/secret.h"
+#include "lib/base/text.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/transport/address.h"
 
 #include <arpa/inet.h>
@@ -52,4 +55,18 @@ enum web_route web_route_of(const struct web_site *site, const char *method, con
     }
     return secret_equal(view_string(path), view_string(site->page_path)) ? ROUTE_PAGE
                                                                          : ROUTE_NOT_FOUND;
+}
+
+const Tccp__VmStatus *web_route_vm(const Tccp__VmsReply *vms, const char *word,
+                                   struct digest *ret_id)
+{
+    if (!vms || hex_decode(word, ret_id->bytes, sizeof ret_id->bytes) != STATUS_OK) {
+        return NULL;
+    }
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        if (view_equal(protobuf_view(vms->vms[i]->vm), digest_view(ret_id))) {
+            return vm_is_in(vms->vms[i], WIRE_VM_DELETED) ? NULL : vms->vms[i];
+        }
+    }
+    return NULL;
 }

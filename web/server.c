@@ -19,6 +19,7 @@ enum {
 struct web_server {
     struct web_site site;
     struct web_poller *poller;
+    struct web_watcher *watcher;
     struct page_policy policy;
     struct listener *listener;
     struct MHD_Daemon *daemon;
@@ -54,6 +55,30 @@ static const char *absence_explain(const struct web_site *site)
                               : "Not found. The status page is at /.\n";
 }
 
+static struct http_answer page_answer(struct web_server *server, struct MHD_Connection *connection,
+                                      const struct web_snapshot *snapshot, struct writer *body)
+{
+    const struct page_query query = {parameter(connection, "view"), parameter(connection, "q"),
+                                     parameter(connection, "page")};
+    const char *word = parameter(connection, "vm");
+    struct http_answer answer = {MHD_HTTP_OK, "text/html; charset=utf-8"};
+    const Tccp__VmStatus *vm;
+    struct digest id;
+
+    web_poller_note_visit(server->poller);
+    if (!*word) {
+        page_write(body, snapshot, &query);
+        return answer;
+    }
+    vm = web_route_vm(snapshot->vms, word, &id);
+    page_write_for_vm(body, snapshot, &query, vm,
+                      vm ? web_watcher_visit(server->watcher, &id) : NULL);
+    if (!vm && snapshot->vms) {
+        answer.code = MHD_HTTP_NOT_FOUND;
+    }
+    return answer;
+}
+
 static struct http_answer answer_write(struct web_server *server, struct MHD_Connection *connection,
                                        enum web_route route, struct writer *body)
 {
@@ -72,11 +97,7 @@ static struct http_answer answer_write(struct web_server *server, struct MHD_Con
     }
     switch (route) {
     case ROUTE_PAGE:
-        web_poller_note_visit(server->poller);
-        page_write(body, snapshot,
-                   &(struct page_query){parameter(connection, "view"), parameter(connection, "q"),
-                                        parameter(connection, "page")});
-        return (struct http_answer){MHD_HTTP_OK, "text/html; charset=utf-8"};
+        return page_answer(server, connection, snapshot, body);
     case ROUTE_METRICS:
         if (snapshot->polled_at_s == 0) {
             return plain(body, MHD_HTTP_SERVICE_UNAVAILABLE, "The first poll has not finished.\n");
@@ -199,8 +220,8 @@ static bool library_start(struct web_server *server, uv_loop_t *loop)
 }
 
 enum status web_server_open(struct uv_loop_s *loop, const char *address, struct web_site site,
-                            struct web_poller *poller, struct web_server **ret_server,
-                            char ret_error[LISTENER_ERROR_SIZE])
+                            struct web_poller *poller, struct web_watcher *watcher,
+                            struct web_server **ret_server, char ret_error[LISTENER_ERROR_SIZE])
 {
     struct web_server *server = calloc(1, sizeof *server);
     const struct listener_config config = {.loop = loop,
@@ -217,6 +238,7 @@ enum status web_server_open(struct uv_loop_s *loop, const char *address, struct 
     }
     server->site = site;
     server->poller = poller;
+    server->watcher = watcher;
     server->policy = page_policy_make();
     status = listener_open(&config, &server->listener, ret_error);
     if (status != STATUS_OK) {

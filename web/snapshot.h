@@ -8,6 +8,7 @@
 #ifndef TCCP_WEB_SNAPSHOT_H
 #define TCCP_WEB_SNAPSHOT_H
 
+#include "lib/client/vm/vm_verify.h"
 #include "lib/protocol/console/vm_usage.h"
 #include "lib/protocol/health/health_report.h"
 
@@ -60,6 +61,7 @@ struct web_snapshot {
     /* Only for the page. Long lists are fetched less often while nobody looks at it. */
     uint64_t listed_at_s;
     const Tccp__VmsReply *vms;
+    const struct vm_verification *verifications; /* one for each VM; NULL for staff */
     const Tccp__DisksReply *disks;
     const Tccp__QuotasReply *quotas;
     const Tccp__EventsReply *events;
@@ -68,6 +70,14 @@ struct web_snapshot {
     const struct web_usage *usages;
     size_t usage_count;
 };
+
+/* What this machine has verified about the VM at this index of the list. */
+static inline struct vm_verification web_verification_at(const struct web_snapshot *snapshot,
+                                                         size_t index)
+{
+    return snapshot->verifications ? snapshot->verifications[index]
+                                   : (struct vm_verification){.has_bad_labels = false};
+}
 
 /* What the leader knows about the member, or NULL. */
 static inline const Tccp__MemberStatus *web_member_listed(const struct web_snapshot *snapshot,

@@ -8,7 +8,9 @@ struct web_sample {
     struct web_snapshot snapshot;
     struct web_report report;
     struct web_usage usages[2]; /* one with a failure, and one with counters */
-    void *blocks[256];
+    struct vm_verification verification;
+    struct web_detail detail; /* of a protected VM, all of whose checks have held */
+    void *blocks[320];
     size_t block_count;
 };
 
@@ -17,7 +19,7 @@ void web_sample_make(struct web_sample *sample, const char *text, uint64_t numbe
 void web_sample_free(struct web_sample *sample);
 DEFINE_OWN_VALUE(web_sample, web_sample_free)
 
-/* The overview and then each list, followed by a NUL. */
+/* The overview, each list, and the VM's page with each outcome of its checks, followed by a NUL. */
 struct writer web_sample_pages(const struct web_sample *sample, const char *search);
 
 #endif

@@ -445,6 +445,20 @@ has_ended() {
     customer vm delete near --yes
 }
 
+@test "the page of a protected VM shows a verified chain, and each release of its key" {
+    # shellcheck source=tests/system/monitoring/web.bash
+    . "$TOP_SRCDIR/tests/system/monitoring/web.bash"
+    personal_start carol --no-browser
+    eventually 30 carol -- vm_page_has web 'id=protection class=good><h2>web runs on closed hosts'
+    chain_is Verified,Verified,Verified,Verified,Verified
+    grep 'Verified and complete' seen
+    grep '>Migration<' seen
+    [ "$(sed -n "s/.*<samp title='\([^']*\)'.*/\1/p" seen | tac)" = \
+        "$(customer audit verify web -o json | jq -r '.releases[].pseudonym')" ]
+    personal_has '>web<.*>closed hosts<'
+    process_end carol
+}
+
 @test "with the closed nodes cordoned, a forgotten flag sends no backup to the ordinary node" {
     perimeter_ctl node cordon n1
     perimeter_ctl node cordon n2

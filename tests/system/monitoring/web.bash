@@ -46,6 +46,23 @@ personal_has()
     grep -q -- "$1" <<<"$page"
 }
 
+# vm_page_has VM PATTERN: follows the link to the VM's page, and keeps that page in the file "seen".
+vm_page_has()
+{
+    local link
+
+    link=$(get --fail "$url?view=vms" | sed -n "s|.*<a href='\(?vm=[0-9a-f]*\)'>$1</a>.*|\1|p")
+    [ -n "$link" ] || return 2
+    get --fail "$url$link" >seen || return 2
+    grep -q -- "$2" seen
+}
+
+# chain_is MARKS: the marks of the links on the page in "seen", with commas between them.
+chain_is()
+{
+    shown_is "$(sed -n 's|.*</h3><span class=state>[^ ]* \([^<]*\)<.*|\1|p' seen | paste -sd,)" "$1"
+}
+
 # --- many VMs without guests, on simulated nodes that speak the real protocol ---
 
 # fleet_make NODES: call it in $perimeter, before the manifest is made.

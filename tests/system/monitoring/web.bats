@@ -147,6 +147,66 @@ other_start() {
     process_end carol
 }
 
+@test "a VM's page says who can read it, and shows its chain, key releases, health, disks, backups and usage" {
+    local id
+
+    id=$(vm_id shop)
+    customer vm label shop 'note=<i>"x"</i>'
+    personal_start carol --no-browser
+    eventually 20 carol -- personal_has 'VMs can be read by root on their hosts (1)'
+    refute personal_has 'No problems reported'
+    personal_has '>shop<.*>running<.*>development<'
+    eventually 20 carol -- vm_page_has shop '>used [0-9.]*%<'
+    grep 'id=protection class=warn><h2>shop .*root on its hosts can read it' seen
+    chain_is 'Verified,Verified,Verified,Not proved closed,Verified'
+    grep 'Verified and complete' seen
+    grep ">Launch<td><samp title='$(customer audit verify shop -o json | jq -r '.releases[0].pseudonym')'" seen
+    grep '>startup-integrity<.*>healthy<' seen
+    grep '>orders<.*>persistent<.*1M' seen
+    grep 'Backups.*None is scheduled' seen
+    grep -F 'note=&#60;i&#62;&#34;x&#34;' seen
+    refute grep -w n1 seen
+    [ "$(code_of "${url%/*/}/?vm=$id")" = 404 ]
+    [ "$(code_of "$url?vm=shop")" = 404 ]
+    process_end carol
+
+    url=$(perimeter_web_url)/
+    page_has 'owners can verify who can read it. Closed nodes: 0 of 1'
+    refute page_has 'id=problems class=good'
+    eventually 20 web -- vm_page_has shop 'Who can read shop is not verified'
+    chain_is 'Verified,Verified,Verified,Coordinator’s word,Not verified'
+}
+
+@test "a VM's page shows a failed verification, a stopped VM and a pruned log for what they are" {
+    local memory
+
+    customer vm launch image --name spare --wait
+    personal_start carol --no-browser
+    eventually 20 carol -- vm_page_has spare 'Not proved closed'
+    customer vm stop spare --force --yes --wait
+    eventually 20 carol -- vm_page_has spare 'no node runs this VM'
+    chain_is 'Verified,Verified,Verified,Not verified,Not verified'
+
+    # Without its record of the last change, the client cannot rule out that the proof is for older settings.
+    customer vm policy set spare --may-migrate
+    customer vm start spare --wait
+    memory=$(echo .local/state/tccp/policies/*-"$(vm_id spare)")
+    truncate -s 9 "$memory"
+    eventually 20 carol -- vm_page_has spare 'class=bad><h2>spare FAILED verification'
+    chain_is 'Verified,Verified,Verified,Coordinator’s word,Failed'
+    grep 'restore or remove the damaged file' seen
+    eventually 20 carol -- personal_has 'urgent</span><b>VMs have failed verification (1)'
+    rm "$memory"
+
+    perimeter_ctl audit export --out all.audit
+    perimeter_ctl audit prune all.audit --yes
+    eventually 30 carol -- vm_page_has spare 'shows 0 of the 2 releases.*An operator pruned'
+    refute grep 'and complete' seen
+    customer vm stop spare --force --yes --wait
+    customer vm delete spare --yes --wait
+    process_end carol
+}
+
 @test "another customer sees none of it, gives a passphrase once, and gets a browser without the token in sight" {
     echo 'a long passphrase' >passphrase
     perimeter_step perimeter_tool user new dave --passphrase-file passphrase --out dave.key
@@ -158,6 +218,7 @@ other_start() {
     DISPLAY=none PATH=$PWD/bin:$PATH TCCP_PASSPHRASE_COMMAND='tee -a asked <passphrase' personal_start dave
     eventually 20 dave -- personal_has 'You have no VMs'
     refute personal_has 'shop\|orders\|carol'
+    [ "$(code_of "$url?vm=$(vm_id shop)")" = 404 ]
     cmp asked passphrase
     eventually 20 dave -- grep -qF "$url" opened
     [ "$(stat -L -c %a opened)" = 600 ]

@@ -147,6 +147,7 @@ TEST(a_report_that_does_not_verify_is_an_urgent_problem)
     assert_true(has(&page, "id=problems class=bad"));
     assert_true(has(&page, ">not verified<"));
     sample.report.failure[0] = '\0';
+    sample.verification.protection.level = PROTECTION_CLOSED;
     render(&page, &sample, (struct page_query){"", "", ""});
     assert_true(has(&page, "id=problems class=good"));
 }
@@ -171,7 +172,8 @@ TEST(the_one_lost_vm_among_ten_thousand_comes_first_on_a_small_page)
     web_sample_make(&sample, "a", 2, true);
     sample.snapshot.vms = &reply;
     render(&page, &sample, (struct page_query){"", "", ""});
-    assert_true(has(&page, "Changed\n<tbody class=bad><tr><th scope=row>z<"));
+    assert_true(has(&page, "Changed\n<tbody class=bad><tr><th scope=row><a href='?vm="));
+    assert_true(has(&page, ">z</a><td><span class='state'>lost<"));
     assert_true(has(&page, "9,990 more, none in trouble"));
     render(&page, &sample, (struct page_query){"vms", "A&B", "999"});
     assert_true(has(&page, "9,951 to 9,999 of 9,999"));
