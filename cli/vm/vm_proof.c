@@ -66,9 +66,10 @@ void protection_print(const struct cli *cli, const struct value *object)
     }
 }
 
-static struct value *proof_value(const struct cli *cli, const struct verified_proof *proof)
+static struct value *proof_value(const struct cli *cli, const struct verified_proof *proof,
+                                 bool is_saved)
 {
-    const struct vm_protection protection = vm_protection_of_verdict(&proof->verdict);
+    struct vm_protection protection = vm_protection_of_verdict(&proof->verdict);
     const struct launch_report *report = &proof->verdict.report;
     struct value *object = value_object();
 
@@ -94,13 +95,14 @@ static struct value *proof_value(const struct cli *cli, const struct verified_pr
     value_set_hex(object, "tree_root", digest_view(&report->root));
     value_set_hex(object, "configuration", digest_view(&proof->verdict.measurement.configuration));
     value_set_string(object, "proof", *proof->path ? proof->path : NULL);
+    protection.is_saved = is_saved;
     protection_set(cli, object, &protection, proof->name);
     return object;
 }
 
 enum exit_code proof_show(const struct cli *cli, const struct verified_proof *proof)
 {
-    OWN(value) struct value *object = proof_value(cli, proof);
+    OWN(value) struct value *object = proof_value(cli, proof, false);
 
     protection_print(cli, object);
     return output_object(cli, object, columns);
@@ -175,7 +177,7 @@ static enum exit_code verify_one(const struct cli *cli, const char *file, struct
     CLI_TRY(rescue_image_read(cli, &vm.record.rescue_image));
     CLI_TRY(client_proof_verify(&cli->client, &perimeter_id, &vm, bytes_view(&bytes),
                                 profile_demand_of(spec_text_of_options(cli)), &proof));
-    value_add(list, proof_value(cli, &proof));
+    value_add(list, proof_value(cli, &proof, true));
     protection_print(cli, value_at(list, value_count(list) - 1));
     return EXIT_DONE;
 }

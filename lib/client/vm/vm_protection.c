@@ -59,21 +59,19 @@ const char *vm_protection_gap_code(const struct vm_protection *protection)
 
 struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name)
 {
+    const bool is_past = protection->has_ended || protection->is_saved;
+    const char *runs = is_past ? "ran" : "runs";
     const char *rescue = protection->is_rescue ? " a rescue image" : "";
+    const char *when = protection->has_ended ? "When last verified, " : "";
 
     switch (protection->level) {
     case PROTECTION_STRICT:
-        return phrase_of("%s runs%s on closed hosts in strict mode: their operator cannot read it.",
-                         name, rescue);
+        return phrase_of("%s%s %s%s on closed hosts in strict mode: their operator %s read it.",
+                         when, name, runs, rescue, is_past ? "could not" : "cannot");
     case PROTECTION_CLOSED:
         /* Outside strict mode, the threat model's known gaps forbid a plain "cannot". */
-        if (protection->has_ended) {
-            return phrase_of("When last verified, %s ran on closed hosts, which are built to keep "
-                             "their operator out.",
-                             name);
-        }
-        return phrase_of("%s runs%s on closed hosts, which are built to keep their operator out.",
-                         name, rescue);
+        return phrase_of("%s%s %s%s on closed hosts, which are built to keep their operator out.",
+                         when, name, runs, rescue);
     case PROTECTION_ORDINARY:
         /* The VM may be on a closed host, but nothing has kept its key from the others. */
         return phrase_of("%s is not proved to be on closed hosts: assume that root on its hosts "

@@ -1,5 +1,5 @@
 /*
- * Says who can read a VM (docs/reference/threat-model.md, "What a list of VMs shows"). Pure.
+ * Says who can read a VM (docs/reference/threat-model.md, "What a list shows"). Pure.
  * lib/client/vm/vm_verify.h obtains the answer for listed VMs.
  *
  * Invariants:
@@ -36,6 +36,7 @@ struct vm_protection {
     uint64_t generation;
     uint64_t verified_at_s; /* 0 in the result of vm_protection_of_verdict() */
     bool has_ended;         /* The run that was proved is over. */
+    bool is_saved;          /* The proof is from a file, and says nothing about the present. */
     bool is_rescue;         /* That run booted a rescue image. */
 };
 

@@ -217,6 +217,13 @@ static enum exit_code prove(const struct survey *survey, const struct owned_vm *
     return EXIT_DONE;
 }
 
+static bool is_as_listed(const Tccp__VmStatus *listed, const Tccp__VmStatus *whole)
+{
+    return view_equal(protobuf_view(listed->vm), protobuf_view(whole->vm)) &&
+           view_equal(protobuf_view(listed->customer), protobuf_view(whole->customer)) &&
+           strcmp(listed->name, whole->name) == 0 && listed->epoch == whole->epoch;
+}
+
 /* A list lacks what opens a VM, so this asks for it. */
 static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *vm,
                              struct verified_vm *entry, struct vm_verification *result)
@@ -237,8 +244,9 @@ static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *
         return EXIT_DONE;
     }
     is_open = owned_vm_take(survey->session, whole, &owned, &refusal) == STATUS_OK;
-    if (is_open && !digest_equal(&owned.id, &entry->vm)) {
-        refusal = refusal_make(REFUSAL_PROOF, "the coordinator answered with another VM");
+    if (is_open && !is_as_listed(vm, whole)) {
+        refusal = refusal_make(REFUSAL_PROOF, "the coordinator has listed it with another id, "
+                                              "name, owner or epoch than it has now");
         is_open = false;
     }
     result->has_bad_labels = !is_open || !owned_labels_hold(&owned, vm->signed_labels);
@@ -248,11 +256,6 @@ static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *
     }
     if (!is_open) {
         fail(survey, vm, &refusal, entry, result);
-        return EXIT_DONE;
-    }
-    /* It has been renamed since the list was made, or the list was false. */
-    if (strcmp(vm->name, whole->name) != 0 || vm->epoch != whole->epoch ||
-        !view_equal(protobuf_view(vm->customer), protobuf_view(whole->customer))) {
         return EXIT_DONE;
     }
     entry->settings =

@@ -108,7 +108,7 @@ loses_coordinator() {
     local user
 
     for user in ci eve; do
-        shared $user vm get web
+        [ "$(shared $user vm get web -o json | jq -r '.protection + " " + .protection_reason')" = "unverified no-key" ]
         as $user audit verify "$(vm_id web)"
         as $user events | grep "owners changed"
         run -5 shared $user vm log web

@@ -339,10 +339,11 @@ has_ended() {
         # shellcheck disable=SC2086
         run -0 customer vm $command
         echo "$output"
-        [ "${lines[0]}" = "web runs on closed hosts, which are built to keep their operator out." ]
+        [[ ${lines[0]} == "web "@(runs|ran)" on closed hosts, which are built to keep their operator out." ]]
         [ ${#lines[@]} -le 25 ]
         [[ $output != *@(PSEUDONYM|LEAF|TREE|"CPU FEATURES")* ]]
     done
+    [[ $output == "web ran "* ]]
     [[ $(customer vm proof get web -o wide) == *PSEUDONYM*"AUDIT LEAF"*"TREE HEAD"* ]]
     [[ $(customer vm get plain) == *"assume that root on its hosts can read it"* ]]
     # The coordinator has signed `closed` in this proof, but the record lacks the key holders' statement.

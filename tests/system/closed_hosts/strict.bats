@@ -114,9 +114,10 @@ mode_is() {
     [ "$(customer perimeter show -o json | jq -r .strict)" = "$1" ]
 }
 
-# proves VM true|false [DIRECTORY], both by name and by the launch record.
+# proves VM true|false [DIRECTORY], by name, in the list, and by the launch record.
 proves() {
     [ "$(customer vm proof get "$1" --wait -o json | jq .strict)" = "$2" ] || return
+    [ "$(customer vm list -o json | jq ".[] | select(.name == \"$1\") | .protection == \"strict\"")" = "$2" ] || return
     [ "$(customer vm proof get "${3:-image}/$1.launch" --wait -o json | jq .strict)" = "$2" ]
 }
 

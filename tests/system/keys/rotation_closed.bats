@@ -69,9 +69,10 @@ unlock() {
         "$TOP_BUILDDIR/nodeagent/nodeagent" --try --config="$perimeter/$1/nodeagent.conf"
 }
 
-# shows_profile VM true|false, both by name and by the launch record.
+# shows_profile VM true|false, by name, in the list, and by the launch record.
 shows_profile() {
     [ "$(customer vm proof get "$1" --wait -o json | jq .host_profile)" = "$2" ] || return
+    [ "$(customer vm list -o json | jq ".[] | select(.name == \"$1\") | .protection == \"closed\"")" = "$2" ] || return
     [ "$(customer vm proof get "image/$1.launch" --wait -o json | jq .host_profile)" = "$2" ]
 }
 

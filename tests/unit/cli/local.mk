@@ -26,6 +26,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_vm_hints \
 	tests/unit/cli/test_vm_list \
 	tests/unit/cli/test_vm_migrate \
+	tests/unit/cli/test_vm_protection \
 	tests/unit/cli/test_effect \
 	tests/unit/cli/test_vm_queries \
 	tests/unit/cli/test_vm_second_disk \
@@ -43,6 +44,8 @@ tests_unit_cli_test_effect_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_effect_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_migrate_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(JANSSON_CFLAGS)
 tests_unit_cli_test_vm_migrate_LDADD = $(LINK_MEMBERTEST) $(JANSSON_LIBS)
+tests_unit_cli_test_vm_protection_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
+tests_unit_cli_test_vm_protection_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_second_disk_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
 tests_unit_cli_test_vm_second_disk_LDADD = $(LINK_MEMBERTEST)
 tests_unit_cli_test_vm_snapshot_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS)
