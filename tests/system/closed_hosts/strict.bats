@@ -28,7 +28,7 @@ setup_file() {
     sed -i '/^development/d' ./*/*.conf
     outside "$TOP_SRCDIR/guest/build-guest" "$TOP_BUILDDIR/guest/demo" >&2
     image_make node.efi node 1
-    predict --image node.efi --out node.policy
+    predict --image node.efi --name compute --out node.policy
     sed '/host_profile/d' node.policy >ordinary.policy
     for epoch in 1 2; do
         image_make member$epoch.efi member 1 "$(cat id)" $epoch
@@ -171,6 +171,33 @@ proves() {
     truncate -s -4 forged/web.launch
     printf XXXX >>forged/web.launch
     [ "$(customer vm proof verify forged/web.proof -o json | jq -c '.[0] | [.host_profile, .strict]')" = '[true,false]' ]
+}
+
+@test "the first pages for auditors, operators and key holders show what their commands print" {
+    # shellcheck source=tests/support/examples.sh
+    . "$TOP_SRCDIR/tests/support/examples.sh"
+    local page=$TOP_SRCDIR/docs/guide/auditor.md heading
+
+    mkdir -p ada/mine ada/web
+    cp node.efi ada/mine
+    cp image/{vm.key,manifest*,web.*} ada/web
+    cd ada
+    echo 'a long passphrase' >passphrase
+    # shellcheck disable=SC2317  # the examples call it
+    tccpctl() { HOME=$PWD "$programs/cli/tccpctl" "$@" --passphrase-file passphrase; }
+    examples_run "$page" 'Make a key'
+    perimeter_ctl user add ada --role auditor --public-key ada.key.pub
+    # The image of this test has no root file system.
+    for heading in 'Get access' 'Verify the perimeter' 'Check what hosts may run' 'Verify the audit log' \
+        "Check a customer's VM"; do
+        examples_run "$page" "$heading" "tc1.example:7440=$(perimeter_addresses | sed -n 2p)" "tccp1-…=$(<../id)" \
+            '--root mine/node.root='
+    done
+    examples_run "$TOP_SRCDIR/docs/operate/start.md" '' tccpctl=perimeter_ctl
+    tccpctl ete new-key key-2.pem
+    tccpctl ete new-key key-3.pem
+    unset TCCP_PERIMETER
+    examples_run "$TOP_SRCDIR/docs/operate/first-key.md" ''
 }
 
 @test "a client of release 0.4 keeps working, but its VMs are not strict" {
