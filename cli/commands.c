@@ -94,6 +94,10 @@ static const struct cli_command lone_commands[] = {
      "file.",
      NULL, config_run},
     {"completion", NULL, "SHELL", 1, 1, "print shell completion for bash, zsh or fish",
+     "It completes commands, options, contexts, and the names of VMs, disks, nodes, networks and "
+     "users. It never asks for a passphrase. If your key has one, or the coordinator does not "
+     "answer "
+     "within a second, it offers the names that you have last listed or created.\n"
      "Example:\n"
      "  source <(tccpctl completion bash)",
      NULL, completion_run},
@@ -169,28 +173,44 @@ static struct view last_word(struct view name)
     return (struct view){name.data + start, name.size - start};
 }
 
-const struct option_spec *option_suggest(const struct cli_command *command, struct view name)
+const struct option_spec *option_at(const struct cli_command *command, size_t index)
 {
     const struct option_spec *const lists[] = {command ? command->options : NULL,
                                                command ? command_noun_options(command) : NULL,
                                                common_options};
-    const struct option_spec *found = NULL;
 
     for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
         for (const struct option_spec *option = lists[i]; option && option->name; option++) {
-            const struct view other = view_string(option->name);
-
-            if (!view_equal(last_word(other), last_word(name)) ||
-                view_begins_with(other, "no-") != view_begins_with(name, "no-")) {
-                continue;
+            if (index-- == 0) {
+                return option;
             }
-            if (found) {
-                return NULL;
-            }
-            found = option;
         }
     }
-    return found;
+    return NULL;
+}
+
+const struct option_spec *option_suggest(const struct cli_command *command, struct view name)
+{
+    const struct option_spec *option, *found = NULL;
+    struct typo typo = {.typed = name};
+    size_t count = 0;
+
+    for (size_t i = 0; (option = option_at(command, i)); i++) {
+        const struct view other = view_string(option->name);
+
+        if (view_begins_with(other, "no-") != view_begins_with(name, "no-")) {
+            continue;
+        }
+        typo_offer(&typo, other);
+        if (view_equal(last_word(other), last_word(name))) {
+            found = option;
+            count++;
+        }
+    }
+    if (*typo.meant) {
+        return option_find(command, typo.meant, strlen(typo.meant));
+    }
+    return count == 1 ? found : NULL;
 }
 
 static const struct option_spec *find_letter_in(const struct option_spec *options, char letter)
@@ -263,11 +283,6 @@ static const char *const aliases[][4] = {
     {"add", "create", "launch"},
 };
 
-const char *command_alias_at(size_t index)
-{
-    return index < ARRAY_SIZE(aliases) ? aliases[index][0] : NULL;
-}
-
 const struct cli_command *command_find_in_group(const char *noun, const char *group,
                                                 const char *word)
 {
@@ -293,18 +308,38 @@ const struct cli_command *command_find(const char *noun, const char *verb)
     return verb ? command_find_in_group(noun, NULL, verb) : find_exact(noun, NULL);
 }
 
-int command_new_word_length(size_t index)
+static struct view word_after(const struct cli_command *command, const char *noun,
+                              const char *group)
 {
-    const struct cli_command *command = command_at(index);
-    const struct cli_command *before = index ? command_at(index - 1) : NULL;
-    size_t length;
+    const char *word = command->noun;
 
-    if (!command->verb) {
-        return 0;
+    if (group) {
+        word = command_in_group(command, noun, group);
+    } else if (noun) {
+        word = command_is(command, noun, NULL) ? command->verb : NULL;
     }
-    length = strcspn(command->verb, " ");
-    return before && before->verb && strcmp(before->noun, command->noun) == 0 &&
-                   strncmp(before->verb, command->verb, length + 1) == 0
-               ? 0
-               : (int)length;
+    word = word ?: "";
+    return (struct view){(const uint8_t *)word, strcspn(word, " ")};
+}
+
+struct view command_word(size_t index, const char *noun, const char *group)
+{
+    const struct view word = word_after(command_at(index), noun, group);
+
+    for (size_t i = 0; i < index && word.size > 0; i++) {
+        if (view_equal(word_after(command_at(i), noun, group), word)) {
+            return view_string("");
+        }
+    }
+    return word;
+}
+
+struct typo command_typo(const char *noun, const char *group, const char *typed)
+{
+    struct typo typo = {.typed = view_string(typed)};
+
+    for (size_t i = 0; command_at(i); i++) {
+        typo_offer(&typo, word_after(command_at(i), noun, group));
+    }
+    return typo;
 }

@@ -3,6 +3,7 @@
 #define TCCP_CLI_COMMANDS_H
 
 #include "cli/common/cli.h"
+#include "cli/common/typo.h"
 
 #include <stdio.h>
 
@@ -18,7 +19,10 @@ const struct option_spec *command_noun_options(const struct cli_command *command
  * NULL where there is none. command may be NULL. */
 const struct option_spec *option_find(const struct cli_command *command, const char *name,
                                       size_t length);
-/* Returns the only option that ends in the same word as `name` and is not its opposite, or NULL. */
+/* Every option that the command accepts, and then NULL. command may be NULL. */
+const struct option_spec *option_at(const struct cli_command *command, size_t index);
+/* Returns the option of which `name` is a typo, or the only one that ends in the same word, or
+ * NULL. It is never the opposite of `name`. */
 const struct option_spec *option_suggest(const struct cli_command *command, struct view name);
 const struct option_spec *option_find_letter(const struct cli_command *command, char letter);
 
@@ -31,14 +35,26 @@ const struct cli_command *command_find(const char *noun, const char *verb);
 const char *command_in_group(const struct cli_command *command, const char *noun,
                              const char *group);
 bool group_exists(const char *noun, const char *group);
-/* The verbs that can stand for others, and then NULL. */
-const char *command_alias_at(size_t index);
 /* Also accepts the aliases of a verb. `group` may be NULL. Returns NULL if there is none. */
 const struct cli_command *command_find_in_group(const char *noun, const char *group,
                                                 const char *word);
-/* Of its verb's first word; 0 where the command before it is of the same group, or it has
- * no verb. For lists that name a group once. */
-int command_new_word_length(size_t index);
+/* The word of this command that follows `noun` and `group`, both of which may be NULL. It is empty
+ * if the command has none, or if an earlier command has the same. */
+struct view command_word(size_t index, const char *noun, const char *group);
+/* Offers all such words. */
+struct typo command_typo(const char *noun, const char *group, const char *typed);
+
+/* --- help_groups.c --- */
+
+/* The headings under which help shows commands and options, in order, and then NULL. The last of
+ * each is for whatever is not assigned to another. */
+const char *help_role_at(size_t index);
+const char *help_subject_at(size_t index);
+/* The commands of a role, and then NULL. */
+const struct cli_command *help_command_at(size_t role, size_t index);
+size_t help_subject_of(const struct option_spec *option);
+/* Whether the command has so many options that they are grouped. */
+bool help_has_subjects(const struct cli_command *command);
 
 /* --- help.c --- */
 
@@ -51,8 +67,8 @@ void help_man(FILE *file);
 
 /* --- completion.c --- */
 
-/* bash, zsh or fish; false for another shell. */
-bool completion_print(const char *shell, FILE *file);
+/* Prints the candidates for the last of these words, and returns whether there are any. */
+bool completion_answer(struct cli *cli, int count, char **words);
 
 enum exit_code support_run(struct cli *cli);
 enum exit_code help_run(struct cli *cli);

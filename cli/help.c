@@ -73,16 +73,53 @@ static void entry_print(const char *name, const char *description, FILE *file)
     wrapped_print(description, DESCRIPTION_COLUMN, file);
 }
 
-static void options_print(const struct option_spec *options, FILE *file)
+static void option_print(const struct option_spec *option, FILE *file)
 {
-    for (const struct option_spec *option = options; option && option->name; option++) {
-        const char letter[] = {'-', option->letter, ',', '\0'};
-        char name[96];
+    const char letter[] = {'-', option->letter, ',', '\0'};
+    char name[96];
 
-        (void)snprintf(name, sizeof name, "%3s --%s%s%s", option->letter ? letter : "",
-                       option->name, option->argument ? " " : "",
-                       option->argument ? option->argument : "");
-        entry_print(name, option->help, file);
+    (void)snprintf(name, sizeof name, "%3s --%s%s%s", option->letter ? letter : "", option->name,
+                   option->argument ? " " : "", option->argument ? option->argument : "");
+    entry_print(name, option->help, file);
+}
+
+static void heading_print(const char *heading, FILE *file)
+{
+    (void)fprintf(file, "\n%s:\n", heading);
+}
+
+static void common_options_print(FILE *file)
+{
+    heading_print("Common options", file);
+    for (const struct option_spec *option = common_options; option->name; option++) {
+        option_print(option, file);
+    }
+}
+
+struct option_style {
+    const char *sole_heading; /* for options that are not grouped; may be NULL */
+    void (*heading)(const char *heading, FILE *file);
+    void (*option)(const struct option_spec *option, FILE *file);
+};
+
+static void own_options_print(const struct cli_command *command, struct option_style style,
+                              FILE *file)
+{
+    const bool is_grouped = help_has_subjects(command);
+
+    for (size_t subject = 0; help_subject_at(subject); subject++) {
+        const char *heading = is_grouped ? help_subject_at(subject) : style.sole_heading;
+        const struct option_spec *option;
+
+        for (size_t i = 0; (option = option_at(command, i)) != common_options; i++) {
+            if (subject != (is_grouped ? help_subject_of(option) : 0)) {
+                continue;
+            }
+            if (heading) {
+                style.heading(TAKE(heading), file);
+            }
+            style.option(option, file);
+        }
     }
 }
 
@@ -108,14 +145,18 @@ void help_first_steps(FILE *file)
 {
     static const struct {
         const char *heading, *noun, *verb;
+        const char *example; /* NULL: the synopsis */
     } steps[] = {
-        {"Customers", "user", "new"}, {NULL, "user", "enroll"},
-        {NULL, "image", "seal"},      {NULL, "vm", "launch"},
-        {NULL, "vm", "list"},         {"Operators", "status", NULL},
-        {NULL, "node", "list"},       {NULL, "user", "add"},
-        {NULL, "doctor", NULL},       {"Key holders", "ete", "new-key"},
-        {NULL, "ete", "init"},        {NULL, "ete", "sign"},
-        {NULL, "ete", "endorse"},
+        {"Customers", "join", NULL, NULL},
+        {NULL, "vm", "launch", "vm launch debian-12 --name web"},
+        {NULL, "vm", "ssh", "vm ssh web"},
+        {NULL, "vm", "list", NULL},
+        {"Operators", "status", NULL, NULL},
+        {NULL, "node", "list", NULL},
+        {NULL, "user", "add", NULL},
+        {"Key holders", "ete", "new-key", NULL},
+        {NULL, "ete", "sign", NULL},
+        {"Auditors", "audit", "verify", NULL},
     };
 
     (void)fputs(USAGE, file);
@@ -123,9 +164,11 @@ void help_first_steps(FILE *file)
         const struct cli_command *command = command_find(steps[i].noun, steps[i].verb);
 
         if (steps[i].heading) {
-            (void)fprintf(file, "\n%s:\n", steps[i].heading);
+            heading_print(steps[i].heading, file);
         }
-        entry_print(synopsis_of(command).text, command->summary, file);
+        if (command) {
+            entry_print(steps[i].example ?: synopsis_of(command).text, command->summary, file);
+        }
     }
     (void)fputs("\n`tccpctl help` lists all commands, and `tccpctl help NOUN VERB` explains one.\n",
                 file);
@@ -134,16 +177,15 @@ void help_first_steps(FILE *file)
 void help_overview(FILE *file)
 {
     (void)fputs(USAGE, file);
-    for (size_t i = 0; command_at(i); i++) {
-        const struct cli_command *command = command_at(i), *before = i ? command_at(i - 1) : NULL;
+    for (size_t role = 0; help_role_at(role); role++) {
+        const struct cli_command *command;
 
-        if (!before || (before->verb && strcmp(before->noun, command->noun) != 0)) {
-            (void)fputc('\n', file);
+        heading_print(help_role_at(role), file);
+        for (size_t i = 0; (command = help_command_at(role, i)); i++) {
+            entry_print(synopsis_of(command).text, command->summary, file);
         }
-        entry_print(synopsis_of(command).text, command->summary, file);
     }
-    (void)fprintf(file, "\nCommon options:\n");
-    options_print(common_options, file);
+    common_options_print(file);
     (void)fprintf(file,
                   "\n" ALIASES "Run `tccpctl help NOUN VERB` for the details of a command.\n");
 }
@@ -165,13 +207,8 @@ void help_command(const struct cli_command *command, FILE *file)
     (void)fprintf(file, "usage: tccpctl %s [options]\n\n%c%s.\n", synopsis_of(command).text,
                   toupper(command->summary[0]), command->summary + 1);
     description_print(command->help, file);
-    if (command->options || command_noun_options(command)) {
-        (void)fprintf(file, "\nOptions:\n");
-        options_print(command->options, file);
-        options_print(command_noun_options(command), file);
-    }
-    (void)fprintf(file, "\nCommon options:\n");
-    options_print(common_options, file);
+    own_options_print(command, (struct option_style){"Options", heading_print, option_print}, file);
+    common_options_print(file);
 }
 
 /* --- the man page --- */
@@ -197,22 +234,25 @@ static void roff_print(const char *text, FILE *file)
     }
 }
 
-static void man_options(const struct option_spec *options, FILE *file)
+static void man_option(const struct option_spec *option, FILE *file)
 {
-    for (const struct option_spec *option = options; option->name; option++) {
-        (void)fprintf(file, ".TP\n.B ");
-        if (option->letter) {
-            (void)fprintf(file, "\\-%c, ", option->letter);
-        }
-        (void)fprintf(file, "\\-\\-");
-        roff_print(option->name, file);
-        if (option->argument) {
-            (void)fprintf(file, " \\fI%s\\fR", option->argument);
-        }
-        (void)fprintf(file, "\n");
-        roff_print(option->help, file);
-        (void)fprintf(file, "\n");
+    (void)fprintf(file, ".TP\n.B ");
+    if (option->letter) {
+        (void)fprintf(file, "\\-%c, ", option->letter);
     }
+    (void)fprintf(file, "\\-\\-");
+    roff_print(option->name, file);
+    if (option->argument) {
+        (void)fprintf(file, " \\fI%s\\fR", option->argument);
+    }
+    (void)fprintf(file, "\n");
+    roff_print(option->help, file);
+    (void)fprintf(file, "\n");
+}
+
+static void man_heading(const char *heading, FILE *file)
+{
+    (void)fprintf(file, ".PP\n.I %s\n", heading);
 }
 
 static void man_command(const struct cli_command *command, FILE *file)
@@ -227,12 +267,7 @@ static void man_command(const struct cli_command *command, FILE *file)
         roff_print(line, file);
         (void)fputs(*line == ' ' ? "\n.fi\n" : "\n", file);
     }
-    if (command->options) {
-        man_options(command->options, file);
-    }
-    if (command_noun_options(command)) {
-        man_options(command_noun_options(command), file);
-    }
+    own_options_print(command, (struct option_style){NULL, man_heading, man_option}, file);
 }
 
 void help_man(FILE *file)
@@ -261,6 +296,8 @@ void help_man(FILE *file)
         {"TCCP_CONTEXT",
          "The name of a context, whose settings are read from ~/.config/tccp/NAME.conf."},
         {"TCCP_FORMAT", "The output format, as with -o."},
+        {"TCCP_WIDTH", "The width at which tables wrap. The default is 100 columns, or the width "
+                       "of a narrower terminal. With -o wide, nothing wraps."},
         {"NO_COLOR", "If this is set, the output has no colours."},
     };
 
@@ -275,12 +312,20 @@ void help_man(FILE *file)
               "notes beside the key error. They appear at once, as text, on a terminal and with "
               "\\-v, \\-\\-follow or \\-\\-watch.\n.PP\nAn option "
               "that is marked as repeatable can be given more than once.\n" ALIASES);
-    (void)fprintf(file, ".SH COMMANDS\n");
-    for (size_t i = 0; command_at(i); i++) {
-        man_command(command_at(i), file);
+    for (size_t role = 0; help_role_at(role); role++) {
+        (void)fputs(".SH COMMANDS FOR ", file);
+        for (const char *letter = help_role_at(role); *letter; letter++) {
+            (void)fputc(toupper(*letter), file);
+        }
+        (void)fputc('\n', file);
+        for (size_t i = 0; help_command_at(role, i); i++) {
+            man_command(help_command_at(role, i), file);
+        }
     }
     (void)fprintf(file, ".SH COMMON OPTIONS\n");
-    man_options(common_options, file);
+    for (const struct option_spec *option = common_options; option->name; option++) {
+        man_option(option, file);
+    }
     (void)fprintf(file, ".SH ENVIRONMENT\n");
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
         (void)fprintf(file, ".TP\n.B %s\n", variables[i][0]);
@@ -297,7 +342,8 @@ void help_man(FILE *file)
         "~/.local/state/tccp/\nThe newest succession, epoch, manifest version and audit log head "
         "that tccpctl has seen of each perimeter. It refuses anything older. It also "
         "records which perimeters have had closed members. Its directory keys/ has the "
-        "ledgers of key holders whose keys are in hardware tokens.\n");
+        "ledgers of key holders whose keys are in hardware tokens, and names/ has the names for "
+        "completion.\n");
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);

@@ -38,18 +38,22 @@ cli_libcli_a_SOURCES = \
 	%D%/common/certificate_files.c %D%/common/certificate_files.h \
 	%D%/common/cli.h \
 	%D%/common/connect.c %D%/common/connect.h \
+	%D%/common/display.c %D%/common/display.h \
 	%D%/common/documents.c %D%/common/documents.h \
 	%D%/common/faults.c %D%/common/faults.h \
 	%D%/common/host_dial.c %D%/common/host_dial.h \
 	%D%/common/known_hosts.c %D%/common/known_hosts.h \
 	%D%/common/label_options.c %D%/common/label_options.h \
+	%D%/common/names.c %D%/common/names.h \
 	%D%/common/options.c \
 	%D%/common/output.c %D%/common/output.h \
 	%D%/common/passphrase.c %D%/common/passphrase.h \
+	%D%/common/result.c %D%/common/result.h \
 	%D%/common/settings.c %D%/common/settings.h \
 	%D%/common/spec_text.c %D%/common/spec_text.h \
 	%D%/common/table.c %D%/common/table.h \
 	%D%/common/terminal.c \
+	%D%/common/typo.c %D%/common/typo.h \
 	%D%/common/value.c %D%/common/value.h \
 	%D%/common/value_print.c \
 	%D%/common/value_tree.h \
@@ -82,6 +86,7 @@ cli_libcli_a_SOURCES = \
 	%D%/health/vm_health.c \
 	%D%/health/vm_profile.c \
 	%D%/help.c \
+	%D%/help_groups.c \
 	%D%/host/drive_format.c %D%/host/drive_format.h \
 	%D%/host/firmware_check.c %D%/host/firmware_check.h \
 	%D%/host/host_check.c \
@@ -204,6 +209,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
+	%D%/vm/vm_several.c %D%/vm/vm_several.h \
 	%D%/vm/vm_show.c \
 	%D%/vm/vm_tpm.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS) $(P11_KIT_CFLAGS)

@@ -1,5 +1,6 @@
 #include "cli/commands.h"
 #include "cli/common/cli.h"
+#include "cli/common/names.h"
 #include "cli/common/settings.h"
 
 #include "lib/base/character.h"
@@ -155,27 +156,42 @@ static enum exit_code report_verb(const struct cli *cli, const struct words *wor
 {
     const char *noun = words->noun, *group = words->group;
     const struct cli_command *meant = word ? verb_suggest(words, word) : NULL;
-    char hint[512] = "there are:", subject[64];
+    const struct typo typo = command_typo(noun, group, word ?: "");
+    char hint[1024] = "there are:", subject[64];
 
-    if (meant) {
-        (void)snprintf(hint, sizeof hint, "did you mean `tccpctl %s %s`? All verbs:", noun,
-                       meant->verb);
+    (void)snprintf(subject, sizeof subject, "%s%s%s", noun, group ? " " : "", group ? group : "");
+    if (meant || *typo.meant) {
+        (void)snprintf(hint, sizeof hint,
+                       "did you mean `tccpctl %s %s`? All verbs:", meant ? noun : subject,
+                       meant ? meant->verb : typo.meant);
     }
     for (size_t i = 0; command_at(i); i++) {
-        const struct cli_command *command = command_at(i);
+        const struct view verb = command_word(i, noun, group);
         const size_t used = strlen(hint);
 
-        if (group && command_in_group(command, noun, group)) {
-            (void)snprintf(hint + used, sizeof hint - used, " %s",
-                           command_in_group(command, noun, group));
-        } else if (!group && strcmp(command->noun, noun) == 0 && command_new_word_length(i)) {
-            (void)snprintf(hint + used, sizeof hint - used, " %.*s", command_new_word_length(i),
-                           command->verb);
+        if (verb.size > 0) {
+            (void)snprintf(hint + used, sizeof hint - used, " %.*s", (int)verb.size,
+                           (const char *)verb.data);
         }
     }
-    (void)snprintf(subject, sizeof subject, "%s%s%s", noun, group ? " " : "", group ? group : "");
     return word ? report(cli, EXIT_USAGE, hint, "%s has no verb %s", subject, word)
                 : report(cli, EXIT_USAGE, hint, "%s needs a verb", subject);
+}
+
+static enum exit_code report_noun(const struct cli *cli, const char *word)
+{
+    const struct typo noun = command_typo(NULL, NULL, word), verb = command_typo("vm", NULL, word);
+    const bool is_verb = group_exists("vm", word) || command_find("vm", word);
+
+    if (is_verb || (*verb.meant && !*noun.meant)) {
+        return report_usage(cli, "unknown command %s: did you mean `tccpctl vm %s`?", word,
+                            is_verb ? word : verb.meant);
+    }
+    if (*noun.meant) {
+        return report_usage(cli, "unknown command %s: did you mean `tccpctl %s`?", word,
+                            noun.meant);
+    }
+    return report_usage(cli, "unknown command %s", word);
 }
 
 /* The noun, the verb of one word or two, then arguments. */
@@ -201,12 +217,8 @@ static enum exit_code word_read(struct cli *cli, struct words *words, const char
         return EXIT_DONE;
     }
     if (!words->noun) {
-        if (!noun_exists(word) && (group_exists("vm", word) || command_find("vm", word))) {
-            return report_usage(cli, "unknown command %s: did you mean `tccpctl vm %s`?", word,
-                                word);
-        }
         if (!noun_exists(word)) {
-            return report_usage(cli, "unknown command %s", word);
+            return report_noun(cli, word);
         }
         words->noun = word;
         cli->command = command_find(word, NULL);
@@ -265,7 +277,9 @@ static enum exit_code run(struct cli *cli, struct words *words)
         return report_usage(cli, "an argument is missing: %s", cli->command->arguments);
     }
     CLI_TRY(command_line_check(cli));
-    return cli->command->run(cli);
+    CLI_TRY(cli->command->run(cli));
+    names_follow_command(cli);
+    return EXIT_DONE;
 }
 
 int main(int argc, char **argv)
@@ -281,8 +295,12 @@ int main(int argc, char **argv)
     /* Where memory may not be locked, keys lie in ordinary memory and are wiped all the same. */
     (void)!secret_heap_start(SECRET_HEAP_SIZE);
     cli_connect_terminal(&cli);
-    settings_early(&cli, argc, argv);
-    exit_code = run(&cli, &words);
+    if (argc > 1 && strcmp(argv[1], "--complete") == 0) {
+        exit_code = completion_answer(&cli, argc - 2, argv + 2) ? EXIT_DONE : EXIT_NOT_FOUND;
+    } else {
+        settings_early(&cli, argc, argv);
+        exit_code = run(&cli, &words);
+    }
     cli_release_events(&cli);
     config_file_cleanup(&cli.context);
     return (int)exit_code;

@@ -1,6 +1,7 @@
 /* `events`: what has happened recently, and with --follow, what happens next. */
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/watch.h"
+#include "cli/common/display.h"
 #include "cli/common/output.h"
 
 #include <stdlib.h>
@@ -40,14 +41,14 @@ struct event_reader {
     bool is_outage;
 };
 
-/* As in a table, what is not printable ASCII is shown as \xNN. */
 static void cell_print(const char *text, int width)
 {
-    int used = *text ? 0 : printf("-");
+    OWN(writer) struct writer shown = writer_new(SIZE_MAX / 2);
+    int used;
 
-    for (; *text; text++) {
-        used += printf(*text >= ' ' && *text <= '~' ? "%c" : "\\x%02x", (uint8_t)*text);
-    }
+    display_escape(&shown, view_string(*text ? text : "-"), DISPLAY_EXACT | display_locale());
+    used = (int)display_width((struct view){shown.data, shown.size});
+    (void)fwrite(shown.data, 1, shown.size, stdout);
     if (width > 0) {
         (void)printf("%*s  ", used < width ? width - used : 0, "");
     }

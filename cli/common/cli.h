@@ -60,6 +60,9 @@ struct cli_command {
     enum exit_code (*run)(struct cli *cli);
 };
 
+/* `command` and `verb` may be NULL. A NULL verb matches every command of the noun. */
+bool command_is(const struct cli_command *command, const char *noun, const char *verb);
+
 struct cli {
     struct client_context client;
     const struct cli_command *command;

@@ -5,6 +5,12 @@
 
 #include <string.h>
 
+bool command_is(const struct cli_command *command, const char *noun, const char *verb)
+{
+    return command && strcmp(command->noun, noun) == 0 &&
+           (!verb || strcmp(command->verb ?: "", verb) == 0);
+}
+
 const char *argument_at(const struct cli *cli, size_t index)
 {
     return index < cli->argument_count ? cli->arguments[index] : NULL;

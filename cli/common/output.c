@@ -1,13 +1,18 @@
 #include "cli/common/output.h"
 
+#include "cli/common/display.h"
+#include "cli/common/names.h"
+#include "cli/common/result.h"
 #include "cli/common/table.h"
 #include "cli/common/value_tree.h"
 
+#include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/client/base/size_text.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum exit_code output_end(const struct cli *cli)
 {
@@ -55,8 +60,14 @@ static void print_name(const struct value *object, const struct column *columns)
 {
     char *text = cell(value_get(object, columns[0].key), &columns[0]);
 
-    (void)printf("%s\n", text);
+    display_print(view_string(text), 0, stdout);
+    (void)putchar('\n');
     free(text);
+}
+
+static size_t table_width(const struct cli *cli)
+{
+    return cli->format == FORMAT_WIDE ? SIZE_MAX : display_table_width();
 }
 
 static bool is_shown(const struct cli *cli, const struct column *column)
@@ -67,7 +78,10 @@ static bool is_shown(const struct cli *cli, const struct column *column)
 
 struct output_rows output_rows_begin(const struct cli *cli, const struct column *columns)
 {
-    struct output_rows rows = {.cli = cli, .columns = columns};
+    struct output_rows rows = {.cli = cli,
+                               .columns = columns,
+                               .kind = name_kind_listed(cli),
+                               .names = writer_new(SIZE_MAX / 2)};
 
     if (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE) {
         rows.table = table_view_new();
@@ -144,6 +158,9 @@ void output_rows_add(struct output_rows *rows, const struct value *object)
         add_cells(rows, object);
         break;
     }
+    if (rows->kind && name_is_plain(view_string(value_string_at(object, rows->kind->key)))) {
+        writer_format(&rows->names, "%s\n", value_string_at(object, rows->kind->key));
+    }
     rows->count++;
 }
 
@@ -154,9 +171,13 @@ enum exit_code output_rows_end(struct output_rows *rows)
     } else if (rows->cli->format == FORMAT_YAML) {
         value_print_yaml_end(rows->count, stdout);
     } else if (rows->table) {
-        table_view_print(rows->table, stdout);
+        table_view_print(rows->table, table_width(rows->cli), stdout);
         table_view_free(TAKE(rows->table));
     }
+    if (rows->kind) {
+        names_store(rows->cli, rows->kind, (struct view){rows->names.data, rows->names.size});
+    }
+    writer_free(&rows->names);
     return output_end(rows->cli);
 }
 
@@ -171,8 +192,26 @@ enum exit_code output_list(const struct cli *cli, const struct value *list,
     return output_rows_end(&rows);
 }
 
+/* Long words and commands are never broken, because people copy them. */
+static void print_wrapped(const char *title, int title_width, const char *text, size_t width)
+{
+    OWN(writer) struct writer shown = writer_new(SIZE_MAX / 2);
+    const size_t room = width - (size_t)title_width - 2;
+    struct reader reader;
+
+    display_escape(&shown, view_string(text), DISPLAY_LINES | display_encoding(stdout));
+    reader = reader_of(shown.size ? (struct view){shown.data, shown.size} : view_string(""));
+    do {
+        const struct view line = display_read_line(&reader, room, SIZE_MAX);
+
+        (void)printf("%-*s  %.*s\n", title_width, title, (int)line.size, (const char *)line.data);
+        title = "";
+    } while (reader.left > 0);
+}
+
 /* A list has a line for each item. */
-static void print_field(const struct value *object, const struct column *column, int width)
+static void print_field(const struct cli *cli, const struct value *object,
+                        const struct column *column, int width)
 {
     const struct value *value = value_get(object, column->key);
     size_t count = value_count(value);
@@ -180,7 +219,7 @@ static void print_field(const struct value *object, const struct column *column,
     for (size_t i = 0; i < (count ? count : 1); i++) {
         char *text = count ? value_text(value_at(value, i)) : cell(value, column);
 
-        (void)printf("%-*s  %s\n", width, i ? "" : column->title, text);
+        print_wrapped(i ? "" : column->title, width, text, table_width(cli));
         free(text);
     }
 }
@@ -205,7 +244,7 @@ enum exit_code output_object(const struct cli *cli, const struct value *object,
     for (const struct column *column = columns; column->title; column++) {
         if ((is_shown(cli, column) || column->flags & COLUMN_ALONE) &&
             value_get(object, column->key)) {
-            print_field(object, column, (int)width);
+            print_field(cli, object, column, (int)width);
         }
     }
     return output_end(cli);
@@ -221,6 +260,8 @@ enum exit_code output_text(const struct cli *cli, const char *key, struct view t
         value_set_string(object, key, string);
         free(string);
         (void)print_structured(cli, object);
+    } else if (isatty(STDOUT_FILENO)) {
+        display_print(text, DISPLAY_LINES, stdout);
     } else {
         (void)fwrite(text.data, 1, text.size, stdout);
     }
@@ -228,9 +269,9 @@ enum exit_code output_text(const struct cli *cli, const char *key, struct view t
 }
 
 static const struct column done_columns[] = {
-    {"REVISION", "revision", 0},
-    {"AUDIT LEAF", "audit_leaf", 0},
-    {"NAME", "name", 0},
+    {"REVISION", "revision", COLUMN_WIDE},
+    {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
+    {"NAME", "name", COLUMN_WIDE},
     {NULL, NULL, 0},
 };
 
@@ -242,13 +283,19 @@ static const struct answer_rule done_rules[] = {
     {0},
 };
 
+struct value *done_value(const Tccp__Done *done)
+{
+    return answer_value(&done->base, done_rules);
+}
+
 enum exit_code done_show(const struct cli *cli, const Tccp__Done *done)
 {
-    OWN(value) struct value *object = answer_value(&done->base, done_rules);
+    OWN(value) struct value *object = done_value(done);
 
     if (option_is_set(cli, "if-needed")) {
         value_set_bool(object, "changed", true);
     }
+    result_print_usual(cli);
     return output_object(cli, object, done_columns);
 }
 

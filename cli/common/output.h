@@ -34,6 +34,8 @@ struct output_rows {
     const struct column *columns;
     struct table_view *table;
     size_t count;
+    const struct name_kind *kind; /* NULL unless the names in the rows are remembered */
+    struct writer names;
 };
 struct output_rows output_rows_begin(const struct cli *cli, const struct column *columns);
 /* Takes out of the plan what would not be shown. */
@@ -50,7 +52,9 @@ enum exit_code output_text(const struct cli *cli, const char *key, struct view t
 /* Shows a text of any length on standard error. A single note would be cut off. */
 void note_lines(const struct cli *cli, struct view text);
 
-/* What the coordinator says of a change that it carried out. */
+/* What the coordinator says of a change that it carried out. Its revision and its audit leaf are
+ * for scripts. People see the usual result of the command (cli/common/result.h), if it has one. */
+struct value *done_value(const Tccp__Done *done);
 enum exit_code done_show(const struct cli *cli, const Tccp__Done *done);
 
 /* Everything was written; full disks and closed pipes show here. */

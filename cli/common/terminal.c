@@ -5,6 +5,8 @@
  * SIGINT, SIGTERM or SIGHUP ends it.
  */
 #include "cli/common/cli.h"
+#include "cli/common/display.h"
+#include "cli/common/names.h"
 #include "cli/common/settings.h"
 #include "cli/common/value.h"
 
@@ -32,6 +34,17 @@ static const char *volatile interrupt_hint;
 static void say(const char *text)
 {
     (void)!write(STDERR_FILENO, text, strlen(text));
+}
+
+/* A message can quote a user, a guest or the coordinator. */
+static void message_print(const char *before, const char *text, const char *after)
+{
+    OWN(writer) struct writer line = writer_new(SIZE_MAX / 2);
+
+    writer_view(&line, view_string(before));
+    display_escape(&line, view_string(text), DISPLAY_LINES | display_encoding(stderr));
+    writer_view(&line, view_string(after));
+    (void)fwrite(line.data, 1, line.size, stderr);
 }
 
 static void on_interrupt(int number)
@@ -135,6 +148,7 @@ static void failure_print_json(const struct cli *cli, const struct client_event 
 
 static void failure_print(const struct cli *cli, const struct client_event *event)
 {
+    const struct typo typo = names_find_typo(cli, event);
     const char *hint = event->hint;
     char help[128] = "see `tccpctl help`";
 
@@ -149,9 +163,12 @@ static void failure_print(const struct cli *cli, const struct client_event *even
         failure_print_json(cli, event, hint);
         return;
     }
-    (void)fprintf(stderr, "tccpctl: %s\n", event->text);
+    message_print("tccpctl: ", event->text, "\n");
+    if (*typo.meant) {
+        message_print("hint: did you mean ", typo.meant, "?\n");
+    }
     if (hint && *hint) {
-        (void)fprintf(stderr, "hint: %s\n", hint);
+        message_print("hint: ", hint, "\n");
     }
 }
 
@@ -164,7 +181,8 @@ static void on_progress(void *argument, const char *line)
     }
     if (line && isatty(STDERR_FILENO)) {
         /* The cursor returns to the start of the line. The spaces are for the echo of Ctrl-C. */
-        cli->progress_length = fprintf(stderr, "  %s\r", line) - 1;
+        message_print("  ", line, "\r");
+        cli->progress_length = 2 + (int)strlen(line);
     }
 }
 
@@ -177,12 +195,12 @@ static void on_event(void *argument, const struct client_event *event)
     if (event->kind == CLIENT_FAILURE) {
         failure_print(cli, event);
     } else if (!cli->held) {
-        (void)fprintf(stderr, "%s%s\n", prefix, event->text);
+        message_print(prefix, event->text, "\n");
     } else {
         const sigset_t before = interruptions_hold(cli).before;
 
         writer_view(&cli->held->text, view_string(prefix));
-        writer_view(&cli->held->text, view_string(event->text));
+        display_escape(&cli->held->text, view_string(event->text), DISPLAY_LINES | DISPLAY_UTF8);
         writer_view(&cli->held->text, view_string("\n"));
         (void)sigprocmask(SIG_SETMASK, &before, NULL);
         value_add(event->code ? cli->held->warnings : cli->held->notes,
@@ -209,7 +227,7 @@ enum exit_code confirm(const struct cli *cli, const char *format, ...)
                             question);
     }
     cli_release_events(cli);
-    (void)fprintf(stderr, "%s? [y/N] ", question);
+    message_print("", question, "? [y/N] ");
     if (!fgets(answer, sizeof answer, stdin) ||
         (strcasecmp(answer, "y\n") != 0 && strcasecmp(answer, "yes\n") != 0)) {
         return report(cli, EXIT_FAILED, "", "nothing was done");

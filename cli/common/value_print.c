@@ -1,4 +1,5 @@
 /* A value as the text of a table's cell, as JSON and as YAML. See value.h. */
+#include "cli/common/display.h"
 #include "cli/common/value_tree.h"
 
 #include <stdlib.h>
@@ -81,6 +82,22 @@ static void put(const char *text, FILE *file)
     }
 }
 
+/* Prints the character that is not plain ASCII at the start of `text`, and returns its size. */
+static size_t put_character(const char *text, FILE *file)
+{
+    struct reader reader = reader_of((struct view){(const uint8_t *)text, strnlen(text, 4)});
+    uint32_t character;
+    const bool is_harmless = display_read(&reader, &character);
+    const size_t size = (size_t)((const char *)reader.at - text);
+
+    if (is_harmless) {
+        (void)fwrite_unlocked(text, 1, size, file);
+    } else {
+        (void)fprintf(file, "\\u%04X", character);
+    }
+    return size;
+}
+
 static void put_string(const char *text, FILE *file)
 {
     static const char named[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
@@ -89,12 +106,12 @@ static void put_string(const char *text, FILE *file)
     for (; *text; text++) {
         const char *name;
 
-        if ((uint8_t)*text >= ' ' && *text != '"' && *text != '\\') {
+        if ((uint8_t)*text >= ' ' && (uint8_t)*text <= '~' && *text != '"' && *text != '\\') {
             (void)putc_unlocked(*text, file);
         } else if ((name = strchr(named, *text))) {
             (void)fprintf(file, "\\%c", letters[name - named]);
         } else {
-            (void)fprintf(file, "\\u%04X", (unsigned)*text);
+            text += put_character(text, file) - 1;
         }
     }
     (void)putc_unlocked('"', file);

@@ -22,7 +22,7 @@ static enum exit_code attachment_show(const struct cli *cli, const struct attach
         {"VM", "name", 0},
         {"DEVICE", "device", 0},
         {"ID", "disk_id", COLUMN_WIDE},
-        {"AUDIT LEAF", "audit_leaf", 0},
+        {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
         {"REVISION", "revision", COLUMN_WIDE},
         {NULL, NULL, 0},
     };

@@ -124,7 +124,8 @@ OPTIONS(vm_remove_options) = {ERASE_NOW_OPTION, OPTIONS_END};
 const struct cli_command vm_disk_commands[] = {
     {"vm", "disk list", "[NAME|ID]", 0, 1, "list a VM's disks, or all data disks",
      "WRITES is the number of writes to the disk, as of the last renewal of its node's lease. "
-     "CLOSED says whether the disk was closed by a clean stop. If a start refused the disk's "
+     "With -o wide, CLOSED says whether a clean stop closed the disk. If a start refused the "
+     "disk's "
      "files, FOUND shows the state that the files had.",
      vm_disk_list_options, vm_disk_list},
     {"vm", "disk add", "NAME|ID DISK SIZE", 3, 3, "add a new, empty data disk to a VM",

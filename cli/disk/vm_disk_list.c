@@ -73,7 +73,7 @@ static struct value *disk_value(const struct listed_disk *disk)
 #define DISK_COLUMNS \
     {"PLACE", "place", 0}, \
     {"WRITES", "sequence", 0}, \
-    {"CLOSED", "closed", 0}, \
+    {"CLOSED", "closed", COLUMN_WIDE}, \
     {"FOUND", "found_sequence", 0}, \
     {"SNAPSHOTS", "snapshot_count", 0}, \
     {"DETAIL", "detail", 0}, \

@@ -1,5 +1,6 @@
 /* `vm snapshot`. */
 #include "cli/common/output.h"
+#include "cli/common/result.h"
 #include "cli/common/vm_command.h"
 
 #include "lib/base/time_text.h"
@@ -19,6 +20,7 @@ static enum exit_code request_read(const struct cli *cli, struct snapshot_reques
 
 static const struct column columns[] = {
     {"NAME", "name", 0},
+    {"DISK", "disk", 0},
     {"STATE", "state", 0},
     {"CREATED", "created_at", 0},
     {"SIZE", "size", COLUMN_BYTES},
@@ -56,27 +58,42 @@ static struct value *snapshot_value(const Tccp__SnapshotStatus *snapshot, struct
     return object;
 }
 
+static void snapshots_add(struct value *list, const struct listed_disk *disk)
+{
+    for (size_t i = 0; i < disk->status->n_snapshots; i++) {
+        const Tccp__SnapshotStatus *snapshot = disk->status->snapshots[i];
+        struct value *row = snapshot_value(snapshot, detail_value(disk, snapshot));
+
+        value_set_string(row, "disk", *disk->name ? disk->name : NULL);
+        value_add(list, row);
+    }
+}
+
 static enum exit_code vm_snapshot_list(struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(value) struct value *list = value_list();
+    const bool lists_all = option_is_set(cli, "all-disks");
     const Tccp__VmStatus *vm;
     struct listed_disk disk;
 
+    if (lists_all && option_is_set(cli, "disk")) {
+        return report_usage(cli, "--disk and --all-disks exclude each other");
+    }
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
     disk = listed_disk_at(vm, LISTED_BOOT_DISK);
     if (option_is_set(cli, "disk")) {
         CLI_TRY(vm_disk_named(&cli->client, vm, option_value(cli, "disk"), &disk));
     } else if (!vm->disk_lasts) {
         note(cli, "%s has no persistent disk, and so no snapshots", vm->name);
-    } else if (vm->n_second_disks) {
-        note(cli, "these are the snapshots of the boot disk; use --disk for those of: %s",
+    } else if (vm->n_second_disks && !lists_all) {
+        note(cli, "these are the snapshots of the boot disk; --all-disks adds those of: %s",
              second_disk_names_of(vm).text);
     }
-    for (size_t i = 0; i < disk.status->n_snapshots; i++) {
-        const Tccp__SnapshotStatus *snapshot = disk.status->snapshots[i];
-
-        value_add(list, snapshot_value(snapshot, detail_value(&disk, snapshot)));
+    snapshots_add(list, &disk);
+    for (size_t i = LISTED_BOOT_DISK + 1; lists_all && i < listed_disk_count(vm); i++) {
+        disk = listed_disk_at(vm, i);
+        snapshots_add(list, &disk);
     }
     return output_list(cli, list, columns);
 }
@@ -98,7 +115,11 @@ static enum exit_code vm_snapshot_create(struct cli *cli)
     if (request.all_disks) {
         value_set(object, "second_disks", second_disks_value(result.vm));
     }
-    return output_object(cli, object, columns);
+    CLI_TRY(output_object(cli, object, columns));
+    result_print(cli, "`tccpctl vm snapshot restore %s %s%s%s` returns to it",
+                 vm_argument(cli).text, request.name, request.all_disks ? " --all-disks" : "",
+                 request.disk ? phrase_of(" --disk %s", request.disk).text : "");
+    return output_end(cli);
 }
 
 /* --- delete --- */
@@ -200,7 +221,6 @@ static enum exit_code vm_snapshot_cancel_restore(struct cli *cli)
 
 /* --- the commands --- */
 
-OPTIONS(vm_snapshot_options) = {DISK_OPTION, OPTIONS_END};
 OPTIONS(vm_snapshots_options) = {
     DISK_OPTION,
     {"all-disks", 0, NULL, "use the boot disk and all attached data disks"},
@@ -221,9 +241,10 @@ const struct cli_command vm_snapshot_commands[] = {
      "  tccpctl vm snapshot create web before-upgrade",
      vm_snapshots_options, vm_snapshot_create},
     {"vm", "snapshot list", "NAME|ID", 1, 1, "list the snapshots of a VM's disk",
-     "A snapshot's state is taking, ready or failed. SIZE is the size that the disk had when "
+     "A snapshot's state is taking, ready or failed. DISK is empty for the boot disk. SIZE is the "
+     "size that the disk had when "
      "the snapshot was taken. WRITES has the same meaning as in `vm disk list`.",
-     vm_snapshot_options, vm_snapshot_list},
+     vm_snapshots_options, vm_snapshot_list},
     {"vm", "snapshot restore", "NAME|ID SNAPSHOT", 2, 2, "restore a VM's disk from a snapshot",
      "Everything that was written after the snapshot is lost, unless another snapshot holds "
      "it. The command asks for confirmation, unless you pass --yes. The snapshot is kept. Only "

@@ -1,5 +1,6 @@
 #include "cli/health/health_show.h"
 
+#include "cli/common/display.h"
 #include "cli/common/output.h"
 
 #include "lib/base/protobuf.h"
@@ -205,7 +206,9 @@ static void print_text(const char *before, const struct value *value, const char
 {
     char *text = value_text(value);
 
-    (void)printf("%s%s%s", before, text, after);
+    (void)fputs(before, stdout);
+    display_print(view_string(text), 0, stdout);
+    (void)fputs(after, stdout);
     free(text);
 }
 

@@ -2,6 +2,7 @@
 
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
+#include "cli/common/result.h"
 
 #include "lib/base/protobuf.h"
 
@@ -96,8 +97,8 @@ static enum exit_code show(const struct cli *cli, const Tccp__Done *done,
                            const Tccp__ChangeEffect *effect)
 {
     static const struct column columns[] = {
-        {"REVISION", "revision", 0},
-        {"AUDIT LEAF", "audit_leaf", 0},
+        {"REVISION", "revision", COLUMN_WIDE},
+        {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
         {"EFFECT", "effect", 0},
         {NULL, NULL, 0},
     };
@@ -112,7 +113,11 @@ static enum exit_code show(const struct cli *cli, const Tccp__Done *done,
     if (effect) {
         value_set(object, "effect", is_structured ? effect_value(effect) : effect_lines(effect));
     }
-    return output_object(cli, object, columns);
+    CLI_TRY(output_object(cli, object, columns));
+    if (done) {
+        result_print_usual(cli);
+    }
+    return output_end(cli);
 }
 
 /* --- refusing it --- */

@@ -1,4 +1,5 @@
 /* `policy diff`: how two policies differ, and which hosts would notice. */
+#include "cli/common/display.h"
 #include "cli/common/output.h"
 #include "cli/policy/node_evidence.h"
 #include "cli/policy/policy_commands.h"
@@ -225,7 +226,8 @@ static enum exit_code answer_tables(const struct comparison *comparison)
     for (size_t i = 0; i < value_count(comparison->statements); i++) {
         char *text = value_text(value_at(comparison->statements, i));
 
-        (void)printf("%s\n", text);
+        display_print(view_string(text), DISPLAY_LINES, stdout);
+        (void)putchar('\n');
         free(text);
     }
     if (value_count(comparison->hosts) > 0) {

@@ -2,6 +2,7 @@
 
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
+#include "cli/common/result.h"
 
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/disk_find.h"
@@ -188,8 +189,9 @@ static enum exit_code remove_ask(const struct cli *cli, const char *name, struct
 
 enum exit_code user_remove_run(struct cli *cli)
 {
-    static const struct column columns[] = {
-        {"REVISION", "revision", 0}, {"AUDIT LEAF", "audit_leaf", 0}, {NULL, NULL, 0}};
+    static const struct column columns[] = {{"REVISION", "revision", COLUMN_WIDE},
+                                            {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
+                                            {NULL, NULL, 0}};
     OWN(value) struct value *result = value_object();
     OWN(value) struct value *list = value_list();
     struct holdings holdings = {.cli = cli, .list = list};
@@ -205,6 +207,7 @@ enum exit_code user_remove_run(struct cli *cli)
     }
     if (!is_dry) {
         CLI_TRY(remove_ask(cli, name, result));
+        result_print_usual(cli);
     }
     if (is_dry && cli->format != FORMAT_JSON && cli->format != FORMAT_YAML) {
         return EXIT_DONE;

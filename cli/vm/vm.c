@@ -45,6 +45,9 @@ OPTIONS(vm_start_options) = {
      "pass it with --wait and that is less)"},                                                     \
     {"force", 0, NULL, "do not wait for the guest to shut down"}
 /* clang-format on */
+#define SEVERAL_HELP                                                                               \
+    "With several VMs, the command tries all of them, and exits with the status of the first "     \
+    "that failed. With -o json, it then prints a list with the keys name, changed and error."
 OPTIONS(vm_reboot_options) = {POWER_OPTIONS, OPTIONS_END};
 OPTIONS(vm_stop_options) = {POWER_OPTIONS, IF_NEEDED_OPTION, OPTIONS_END};
 OPTIONS(vm_resume_options) = {
@@ -182,15 +185,16 @@ const struct cli_command vm_commands[] = {
      "Example:\n"
      "  tccpctl vm resume web --for 10m --wait",
      vm_resume_options, vm_resume_run},
-    {"vm", "stop", "NAME|ID", 1, 1, "stop a VM",
+    {"vm", "stop", "NAME|ID...", 1, ARGUMENT_COUNT_MAX, "stop VMs",
      "The node presses the VM's power button, and powers the VM off when the grace period is "
      "over. With --wait, the command waits until the VM has stopped.\n"
      "A persistent disk keeps its contents. A VM that was launched with --ephemeral loses "
      "everything that it has written since it started, so at a terminal the command asks for "
      "confirmation, unless you pass --yes.\n"
-     "Stopping a suspended VM discards its saved memory, and always needs confirmation or --yes.",
+     "Stopping a suspended VM discards its saved memory, and always needs confirmation or "
+     "--yes.\n" SEVERAL_HELP,
      vm_stop_options, vm_stop},
-    {"vm", "start", "NAME|ID", 1, 1, "start a VM that is stopped or lost",
+    {"vm", "start", "NAME|ID...", 1, ARGUMENT_COUNT_MAX, "start VMs that are stopped or lost",
      "The VM starts from its persistent disk, or from its image if it is ephemeral. If the VM "
      "is still stopping, the command first waits until it has stopped. A suspended VM is resumed.\n"
      "The VM's administrators can always start it. Operators can too, but they can start a lost "
@@ -202,17 +206,18 @@ const struct cli_command vm_commands[] = {
      "addresses, SSH keys and host key, but not its user data, tokens or vTPM. The VM's boot disk "
      "is /dev/disk/by-id/virtio-" RESCUE_BOOT_DISK_SERIAL ". The image must boot with the BIOS, "
      "and what the guest writes to it is discarded. The rescue lasts until the VM stops, and "
-     "cannot be migrated or suspended. --wait also verifies its proof.\n"
+     "cannot be migrated or suspended. --wait also verifies its proof.\n" SEVERAL_HELP "\n"
      "Example:\n"
      "  tccpctl vm start web --rescue rescue-image --wait",
      vm_start_options, vm_start},
-    {"vm", "delete", "NAME|ID", 1, 1, "delete a stopped or lost VM and its boot disk",
+    {"vm", "delete", "NAME|ID...", 1, ARGUMENT_COUNT_MAX,
+     "delete stopped or lost VMs and their boot disks",
      "Where possible, the files of the boot disk and its snapshots are kept for up to 7 days, for "
      "`vm rescue`; the command says whether they are. Data disks are detached and "
      "kept. The command shows what will be lost and asks for confirmation, unless you pass "
      "--yes.\n"
      "The VM's owners can delete it. Operators can delete a VM whose owners have all been "
-     "removed, and a VM that the coordinator has no record of (state `unknown`).",
+     "removed, and a VM that the coordinator has no record of (state `unknown`).\n" SEVERAL_HELP,
      vm_delete_options, vm_delete_run},
     {0},
 };

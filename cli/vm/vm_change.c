@@ -1,11 +1,13 @@
 /* `vm stop`, `start`, `reboot`, `suspend`, `resume`, `allow`, `resize` and `delete`. */
 #include "cli/common/output.h"
+#include "cli/common/result.h"
 #include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
 #include "cli/image/image_platform.h"
 #include "cli/ssh/vm_ssh.h"
 #include "cli/vm/spec_reader.h"
 #include "cli/vm/vm_commands.h"
+#include "cli/vm/vm_several.h"
 
 #include "lib/client/base/size_text.h"
 #include "lib/client/base/wire.h"
@@ -20,50 +22,83 @@
 
 /* --- power --- */
 
-/* A script has to pass --yes only to discard saved memory, which no release could do. */
+/* What a stop would destroy, if that needs consent, or else NULL. A script has to pass --yes only
+ * to discard saved memory, which no release could do. */
+static const char *stop_loss(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    if (*vm->suspension) {
+        return "That discards its saved memory, which to the guest is a power cut";
+    }
+    /* One that does not run has written nothing that could be lost. */
+    if (!can_ask(cli) || vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
+        return NULL;
+    }
+    return "Its disk is ephemeral, so all that it wrote since its start is lost";
+}
+
+static bool stop_warn(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    const struct client_context telling = question_context(cli);
+    const char *loss = stop_loss(cli, vm);
+
+    if (loss) {
+        client_note(&telling, "%s: %s.", vm->name, loss);
+    }
+    return loss != NULL;
+}
+
 static enum exit_code stop_confirm(const struct cli *cli)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *vm;
+    const char *loss;
 
     CLI_TRY(vm_look_up_once(cli, &response, &vm));
-    if (*vm->suspension) {
-        return confirm(
-            cli,
-            "Stop %s? That discards its saved memory, which to the guest is a power cut. Continue",
-            vm->name);
-    }
-    /* One that does not run has written nothing that could be lost. */
-    if (!can_ask(cli) || vm->disk_lasts || vm_has_ended(vm) || vm_is_in(vm, WIRE_VM_LAUNCHING)) {
-        return EXIT_DONE;
-    }
-    return confirm(
-        cli,
-        "Stop %s? Its disk is ephemeral, so all that it wrote since its start is lost. Continue",
-        vm->name);
+    loss = stop_loss(cli, vm);
+    return loss ? confirm(cli, "Stop %s? %s. Continue", vm->name, loss) : EXIT_DONE;
 }
 
-enum exit_code vm_stop(struct cli *cli)
+static enum exit_code stop_request(const struct cli *cli, struct client_session *session,
+                                   const struct vm_target *target, struct vm_result *result)
 {
-    OWN(client_session) struct client_session *session = NULL;
-    OWN(vm_result) struct vm_result result = {0};
-    const struct vm_target target = vm_target_of(cli);
     uint64_t grace_ms = 0;
 
-    CLI_TRY(grace_read(cli, target.waits, &grace_ms));
-    if (!cli->assume_yes) {
-        CLI_TRY(stop_confirm(cli));
+    CLI_TRY(grace_read(cli, vm_target_of(cli).waits, &grace_ms));
+    return client_vm_stop(session, target, grace_ms, result);
+}
+
+static enum exit_code stop_await(struct client_session *session, const struct vm_result *result)
+{
+    OWN(admin_response) Tccp__AdminResponse *listing = NULL;
+    const Tccp__VmStatus *vm;
+
+    if (!result->response) {
+        return EXIT_DONE;
     }
-    CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(client_vm_stop(session, &target, grace_ms, &result));
-    if (!result.response) {
-        return vm_has_ended(result.vm)
-                   ? unchanged_show(cli, "%s is not running", target.word)
+    CLI_TRY(vm_wait_for_stop(session, &result->subject, NULL));
+    CLI_TRY(vm_look_up(session, hex_digest(&result->subject.vm).text, false, &listing, &vm));
+    if (vm_has_ended(vm) && vm->disk && vm->disk->state && vm->disk->state->writer != 0 &&
+        !vm->disk->state->closed) {
+        client_warn(session_context(session), "disk-not-closed",
+                    "%s has ended without closing its disk, so its last writes can still be lost, "
+                    "as in a power cut",
+                    vm->name);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code stop_show(const struct cli *cli, const struct vm_result *result)
+{
+    if (!result->response) {
+        return vm_has_ended(result->vm)
+                   ? unchanged_show(cli, "%s is not running", argument_at(cli, 0))
                    : unchanged_show(cli, "it is no longer necessary to stop the VM");
     }
-    CLI_TRY(done_show(cli, result.response->done));
-    if (result.vm->disk_lasts) {
-        note(cli, "%s keeps its disk: `tccpctl vm start %s` continues from it", result.vm->name,
+    CLI_TRY(done_show(cli, result->response->done));
+    result_print(cli, "%s %s", result->vm->name,
+                 vm_target_of(cli).waits ? "has stopped" : "is being stopped");
+    if (result->vm->disk_lasts) {
+        note(cli, "%s keeps its disk: `tccpctl vm start %s` continues from it", result->vm->name,
              vm_argument(cli).text);
     } else if (!can_ask(cli)) {
         note(cli, "%s is ephemeral: all that it wrote since its start is lost",
@@ -72,19 +107,45 @@ enum exit_code vm_stop(struct cli *cli)
     return EXIT_DONE;
 }
 
+static enum exit_code stop_one(const struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(vm_result) struct vm_result result = {0};
+    const struct vm_target target = vm_target_of(cli);
+
+    if (!cli->assume_yes) {
+        CLI_TRY(stop_confirm(cli));
+    }
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(stop_request(cli, session, &target, &result));
+    return stop_show(cli, &result);
+}
+
+enum exit_code vm_stop(struct cli *cli)
+{
+    static const struct vm_verb verb = {"Stop",     stop_warn, stop_request,
+                                        stop_await, stop_show, stop_one};
+    uint64_t grace_ms;
+
+    /* A wrong option is reported before anybody types a passphrase. */
+    CLI_TRY(grace_read(cli, false, &grace_ms));
+    return vm_verb_run(cli, &verb);
+}
+
 static void start_tell(const struct cli *cli, const Tccp__VmStatus *vm)
 {
     const char *word = argument_at(cli, 0), *restore = vm->disk ? vm->disk->restore : "";
+    const bool has_waited = vm_target_of(cli).waits;
 
     if (*vm->suspension) {
         note(cli, "%s continues from its saved memory", word);
         return;
     }
-    note(cli, "%s starts %s%s: `tccpctl vm get %s` shows its progress", word,
+    note(cli, "%s %s %s%s: `tccpctl vm get %s` shows its %s", word, has_waited ? "runs" : "starts",
          *restore         ? "from the snapshot "
          : vm->disk_lasts ? "from its disk"
                           : "again from its image",
-         restore, vm_argument(cli).text);
+         restore, vm_argument(cli).text, has_waited ? "state" : "progress");
 }
 
 /* There is nothing to start, but that must not read as if the VM were known to run. */
@@ -105,7 +166,9 @@ static enum exit_code unconfirmed_show(const struct cli *cli, const Tccp__VmStat
 static enum exit_code start_show(const struct cli *cli, const struct vm_result *result)
 {
     if (result->response) {
-        return done_show(cli, result->response->done);
+        CLI_TRY(done_show(cli, result->response->done));
+        start_tell(cli, result->vm);
+        return EXIT_DONE;
     }
     return wire_detail_is_unconfirmed(result->vm)
                ? unconfirmed_show(cli, result->vm)
@@ -142,30 +205,48 @@ static enum exit_code rescue_run(struct cli *cli)
     return EXIT_DONE;
 }
 
-enum exit_code vm_start(struct cli *cli)
+static enum exit_code start_request(const struct cli *cli, struct client_session *session,
+                                    const struct vm_target *target, struct vm_result *result)
 {
-    OWN(client_session) struct client_session *session = NULL;
-    OWN(vm_result) struct vm_result result = {0};
-    const struct vm_target target = vm_target_of(cli);
     const struct start_options options = {.node = option_value(cli, "node"),
                                           .accepts_rollback =
                                               option_is_set(cli, "accept-rollback")};
 
+    return client_vm_start(session, target, &options, result);
+}
+
+static enum exit_code start_await(struct client_session *session, const struct vm_result *result)
+{
+    CLI_TRY(vm_wait_for_start(session, &result->subject, NULL));
+    return vm_policy_verify(session, &result->subject.vm, true);
+}
+
+static enum exit_code start_one(const struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(vm_result) struct vm_result result = {0};
+    const struct vm_target target = vm_target_of(cli);
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(start_request(cli, session, &target, &result));
+    return start_show(cli, &result);
+}
+
+enum exit_code vm_start(struct cli *cli)
+{
+    static const struct vm_verb verb = {"Start",     NULL,       start_request,
+                                        start_await, start_show, start_one};
+
     if (option_is_set(cli, "rescue")) {
-        return rescue_run(cli);
+        return cli->argument_count == 1 ? rescue_run(cli)
+                                        : report_usage(cli, "--rescue is for one VM at a time");
     }
     if (option_is_set(cli, "key-file") || option_is_set(cli, "location") ||
         option_is_set(cli, "signed-by") || option_is_set(cli, "allow-ordinary-hosts")) {
         return report_usage(
             cli, "--key-file, --location, --signed-by and --allow-ordinary-hosts need --rescue");
     }
-    CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(client_vm_start(session, &target, &options, &result));
-    CLI_TRY(start_show(cli, &result));
-    if (result.response) {
-        start_tell(cli, result.vm);
-    }
-    return EXIT_DONE;
+    return vm_verb_run(cli, &verb);
 }
 
 enum exit_code vm_resume_run(struct cli *cli)
@@ -180,11 +261,12 @@ enum exit_code vm_resume_run(struct cli *cli)
     CLI_TRY(option_duration(cli, "for", HEALTH_GRACE_MAX_S, &grace_s));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_vm_resume(session, &target, &options, (uint32_t)grace_s, &result));
-    CLI_TRY(start_show(cli, &result));
-    if (result.response && *result.vm->suspension) {
-        start_tell(cli, result.vm);
+    if (!result.response || *result.vm->suspension) {
+        return start_show(cli, &result);
     }
-    return EXIT_DONE;
+    result_print(cli, "%s is resumed: `tccpctl vm get %s` shows its health", result.vm->name,
+                 vm_argument(cli).text);
+    return done_show(cli, result.response->done);
 }
 
 enum exit_code vm_suspend(struct cli *cli)
@@ -214,6 +296,8 @@ enum exit_code vm_reboot(struct cli *cli)
     CLI_TRY(grace_read(cli, target.waits, &grace_ms));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(client_vm_reboot(session, &target, grace_ms, &result));
+    result_print(cli, "%s %s", result.vm->name,
+                 target.waits ? "has been reset" : "is being rebooted");
     return done_show(cli, result.response->done);
 }
 
@@ -274,36 +358,68 @@ enum exit_code vm_resize(struct cli *cli)
 
 /* --- for good --- */
 
-static enum exit_code delete_confirm(const struct cli *cli)
-{
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    const Tccp__VmStatus *vm = NULL;
-    char loss[sizeof(struct name_list) + 128] = "";
+struct loss {
+    char text[sizeof(struct name_list) + 256];
+};
 
-    if (can_ask(cli)) {
-        CLI_TRY(vm_look_up_once(cli, &response, &vm));
-    }
+/* `vm` is NULL if it was not looked up. */
+static struct loss delete_loss(const Tccp__VmStatus *vm)
+{
+    struct loss loss = {"It can never be started again"};
+    char *end = loss.text + strlen(loss.text);
+    const size_t room = sizeof loss.text - strlen(loss.text);
+
     if (!vm) {
-        (void)snprintf(loss, sizeof loss, ", and all that it wrote is lost");
+        (void)snprintf(end, room, ", and all that it wrote is lost");
     } else if (vm->disk_lasts) {
-        disk_deletion_announce(cli, vm->disk);
-        (void)snprintf(loss, sizeof loss,
-                       ", and its disk of %s is deleted with all that it ever wrote%s%s",
+        (void)snprintf(end, room, ", and its disk of %s is deleted with all that it ever wrote%s%s",
                        size_show(vm->disk_size).text,
                        vm->disk && vm->disk->n_snapshots ? ", and with its snapshots: " : "",
                        snapshot_names_of(listed_disk_at(vm, LISTED_BOOT_DISK).status).text);
     }
-    if (vm && vm->vtpm) {
+    return loss;
+}
+
+static void delete_announce(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    if (vm->disk_lasts) {
+        disk_deletion_announce(cli, vm->disk);
+    }
+    if (vm->vtpm) {
         vm_tpm_warn(&cli->client, VTPM_DELETED);
     }
-    if (vm && vm->n_second_disks) {
+    if (vm->n_second_disks) {
         note(cli, "Its data disks are detached and kept: %s.", second_disk_names_of(vm).text);
     }
-    if (vm && vm->backed_up_at_s != 0) {
+    if (vm->backed_up_at_s != 0) {
         note(cli, "Its scheduled backups are kept until you run `tccpctl vm backup delete`.");
     }
-    return confirm(cli, "Delete %s? It can never be started again%s. Continue", argument_at(cli, 0),
-                   loss);
+}
+
+static bool delete_warn(const struct cli *cli, const Tccp__VmStatus *vm)
+{
+    const struct client_context telling = question_context(cli);
+
+    if (vm_is_in(vm, WIRE_VM_DELETED)) {
+        return false;
+    }
+    if (can_ask(cli)) {
+        client_note(&telling, "%s: %s.", vm->name, delete_loss(vm).text);
+        delete_announce(cli, vm);
+    }
+    return true;
+}
+
+static enum exit_code delete_confirm(const struct cli *cli)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__VmStatus *vm = NULL;
+
+    if (can_ask(cli)) {
+        CLI_TRY(vm_look_up_once(cli, &response, &vm));
+        delete_announce(cli, vm);
+    }
+    return confirm(cli, "Delete %s? %s. Continue", argument_at(cli, 0), delete_loss(vm).text);
 }
 
 /* With --if-needed, a VM that is gone needs no confirmation. */
@@ -340,12 +456,32 @@ static void deletion_tell(const struct cli *cli, const Tccp__VmStatus *vm)
     }
 }
 
-enum exit_code vm_delete_run(struct cli *cli)
+static enum exit_code delete_request(const struct cli *cli, struct client_session *session,
+                                     const struct vm_target *target, struct vm_result *result)
+{
+    const struct delete_options options = {option_is_set(cli, "erase-now"), can_ask(cli)};
+
+    return client_vm_delete(session, target, &options, result);
+}
+
+static enum exit_code delete_show(const struct cli *cli, const struct vm_result *result)
+{
+    if (!result->response) {
+        return unchanged_show(cli, "there is no such VM");
+    }
+    CLI_TRY(done_show(cli, result->response->done));
+    result_print(cli, "%s is deleted", result->vm->name);
+    if (result->vm->disk_lasts) {
+        deletion_tell(cli, result->vm);
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code delete_one(const struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
     OWN(vm_result) struct vm_result result = {0};
     const struct vm_target target = vm_target_of(cli);
-    const struct delete_options options = {option_is_set(cli, "erase-now"), can_ask(cli)};
     bool is_gone = false;
 
     if (target.if_needed) {
@@ -354,14 +490,15 @@ enum exit_code vm_delete_run(struct cli *cli)
     if (!is_gone) {
         CLI_TRY(delete_confirm(cli));
         CLI_TRY(cli_session_open(cli, false, &session));
-        CLI_TRY(client_vm_delete(session, &target, &options, &result));
+        CLI_TRY(delete_request(cli, session, &target, &result));
     }
-    if (!result.response) {
-        return unchanged_show(cli, "there is no such VM");
-    }
-    CLI_TRY(done_show(cli, result.response->done));
-    if (result.vm->disk_lasts) {
-        deletion_tell(cli, result.vm);
-    }
-    return EXIT_DONE;
+    return delete_show(cli, &result);
+}
+
+enum exit_code vm_delete_run(struct cli *cli)
+{
+    static const struct vm_verb verb = {"Delete", delete_warn, delete_request,
+                                        NULL,     delete_show, delete_one};
+
+    return vm_verb_run(cli, &verb);
 }

@@ -85,14 +85,21 @@
     [ -z "$(man --warnings -l page.1 2>&1 >/dev/null)" ] || [ -z "$(command -v man)" ]
     t completion bash
     printf '%s\n' "$output" | bash -n
-    contains "$output" "perimeter"
     completed() (
         eval "$script"
-        COMP_WORDS=(tccpctl "$@") COMP_CWORD=$#
-        _tccpctl
+        COMP_LINE="tccpctl $*"
+        COMP_POINT=${#COMP_LINE}
+        _tccpctl "$tccpctl" "${COMP_LINE##*[ =]}"
         echo "${COMPREPLY[*]}"
     )
     script=$output
+    [ "$(completed per)" = perimeter ]
+    [ "$(completed -o json --context=a vm sna)" = snapshot ]
+    mkdir -p config/tccp
+    # shellcheck disable=SC2016  # a hostile name
+    touch config/tccp/{work.conf,work.key,'w$(touch ran).conf'}
+    [ "$(completed vm list --context w)" = work ]
+    [ "$(completed vm list --context=w)" = work ]
     [ "$(completed vm di)" = disk ]
     [ "$(completed vm disk '')" = "list add attach detach remove resize move accept copies discard" ]
     [ "$(completed vm snapshot '')" = "create list restore cancel-restore delete" ]
@@ -105,12 +112,42 @@
     contains "$output" "usage: tccpctl vm disk resize NAME|ID SIZE"
     t vm disk shrink
     expect 64
-    t completion zsh
-    expect 0
-    t completion fish
-    expect 0
+    "$tccpctl" completion zsh | zsh -n
+    [ "$(PATH=${tccpctl%/*}:$PATH fish -c 'tccpctl completion fish | source; complete -C "tccpctl vm disk at"')" = \
+        $'attach\tattach a detached data disk to a VM' ]
     t completion tcsh
     expect 64
+}
+
+@test "help groups every command by role, and the options of a launch by subject" {
+    t help
+    [[ $output == *Customers:*"vm launch"*Operators:*"node list"*"Key holders:"*"ete sign"*Auditors:*"audit verify"* ]]
+    [[ $output == *Everyone:*"  status "* ]]
+    for verb in launch import copy "backup restore"; do
+        # shellcheck disable=SC2086  # several words
+        t help vm $verb
+        [[ $output == *"The VM:"*--memory*Disks:*--ephemeral*Protection:*--needs-strict*"Other options:"*--validity* ]]
+    done
+    t help --man
+    [[ $output == *"COMMANDS FOR CUSTOMERS"*".I Protection"*"COMMANDS FOR AUDITORS"* ]]
+}
+
+@test "a typo in a noun, a verb or an option gets a suggestion" {
+    t stauts
+    contains "$errors" "did you mean \`tccpctl status\`"
+    t lanch
+    contains "$errors" "did you mean \`tccpctl vm launch\`"
+    t vm disk atach
+    contains "$errors" "did you mean \`tccpctl vm disk attach\`"
+    t vm launch image --memroy 1G
+    contains "$errors" "did you mean --memory?"
+    t vm frobnicate
+    [[ $errors != *"did you mean"* ]]
+}
+
+@test "a message quotes letters as they are, and control characters as text" {
+    t $'gr\xc3\xbcn\e[2J\xc2\x9b'
+    contains "$errors" $'unknown command gr\xc3\xbcn''\x1b[2J\xc2\x9b'
 }
 
 @test "all help fits a terminal of 80 columns, and its examples use options that exist" {

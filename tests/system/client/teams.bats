@@ -53,6 +53,7 @@ as() {
     mapfile -t addresses < <(perimeter_addresses)
     mkdir -p "home-$1"
     env -i HOME="$perimeter/home-$1" PATH="$PATH" ASAN_OPTIONS="${ASAN_OPTIONS:-}" UBSAN_OPTIONS="${UBSAN_OPTIONS:-}" \
+        TCCP_WIDTH="${TCCP_WIDTH:-}" \
         "$TOP_BUILDDIR/cli/tccpctl" "${@:2}" "${addresses[@]}" --perimeter "$(cat id)" --identity "$1.key"
 }
 

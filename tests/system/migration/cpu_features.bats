@@ -107,7 +107,7 @@ agent_restart()
     expected=$(perimeter_tool version -o json | jq -r "$build")
     [ "$(perimeter_json ".[0] | $build" cluster members)" = "$expected" ]
     [ "$(perimeter_json "$build" node get n1)" = "$expected" ]
-    [[ $(perimeter_ctl cluster members | tr -s ' ') == *"$expected"* ]]
+    [[ $(perimeter_ctl cluster members -o wide | tr -s ' ') == *"$expected"* ]]
     [[ $(perimeter_ctl node list -o wide | tr -s ' ') == *"$expected"* ]]
 }
 

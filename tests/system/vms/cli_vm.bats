@@ -518,6 +518,8 @@ at_terminal() {
     expect 0
     t carol vm snapshot list real --disk data -o json
     [ "$(json '.[] | "\(.name) \(.state)"')" = "both ready" ]
+    t carol vm snapshot list real --all-disks -o json
+    [ "$(json '[.[] | "\(.disk)/\(.name)"] | join(" ")')" = "null/alone null/both data/both" ]
     t carol vm snapshot restore real alone --all-disks --yes
     expect 4
     ctl carol vm stop real --force --wait
@@ -606,4 +608,130 @@ at_terminal() {
     done
     t carol vm disk rm
     [[ $errors == *"tccpctl vm disk remove"* ]]
+}
+
+states() {
+    ctl carol vm list -o json | jq -r '[.[] | select(.name == ("alpha", "beta")) | .state] | join(" ")'
+}
+
+# completed USER WORD...
+completed() {
+    perimeter_tool --complete --addr "${address:-127.0.0.1:$(perimeter_port tc1 3)}" --perimeter "$(cat id)" \
+        --identity "$perimeter/$1.key" "${@:2}" | cut -f 1 | sort | xargs
+}
+
+@test "several VMs are all tried, and all are begun before any is waited for" {
+    needs_launcher
+    ctl carol vm launch image-carol --name alpha --wait
+    ctl carol vm launch image-carol --name beta --wait
+    # These guests ignore the power button, so the wait for the first one times out.
+    t carol vm stop alpha beta --grace 1h --wait --timeout 1s -o json
+    expect 6
+    [ "$(json '[.[] | .changed, .error.code] | join(" ")')" = "true timed-out true timed-out" ]
+    [[ $(json '.[0].error.message') == *"gave up after 1 s of waiting until alpha has ended"* ]]
+    t carol vm stop alpha nothing beta alpha --force --wait
+    expect 4
+    [ "$output" = $'alpha has stopped\nbeta has stopped' ]
+    [[ $errors == *"there is no VM nothing"*"failed for nothing" ]]
+    t carol vm start alpha beta --wait -o name
+    expect 0
+    [ "$output" = $'alpha\nbeta' ]
+    [ "$(states)" = "running running" ]
+}
+
+@test "a change ends with its result, and JSON has its revision and its audit leaf" {
+    t operator node cordon n2
+    [ "$output" = 'n2 gets no new VMs: `tccpctl node drain n2` moves those that it has' ]
+    t operator node uncordon n2 -o json
+    [ "$(json '.revision > 0 and .audit_leaf > 0')" = true ]
+}
+
+@test "every default table fits 100 columns, and shows letters but no control character" {
+    local words long=a-name-that-is-longer-than-most-people-would-type
+
+    needs_launcher
+    export LC_ALL=C.UTF-8
+    unset TCCP_WIDTH
+    ctl operator network add "${long:0:15}" --range 10.77.100.100-10.77.100.250/24 --gateway 10.77.100.1 \
+        --range6 fd00:1234:5678:9abc::1000-fd00:1234:5678:9abc::2000/64 --for carol,dave
+    ctl operator quota set carol --vms 1000 --memory 1000G --disk 10000G
+    ctl carol vm label alpha "note=$(printf '東京 grün %.0s' {1..12})"$'\xc2\x9b'
+    ctl carol vm disk add alpha "${long:0:20}" 1M --wait
+    ctl carol vm snapshot create alpha "$long" --all-disks
+    ctl carol audit note "$(printf 'a long note %.0s' {1..16})"
+    while read -ra words; do
+        t "${words[@]}"
+        printf '%s\n' "\$ ${words[*]}" "$output"
+        expect 0
+        [ -n "$output" ]
+        [ "$(wc -L <<<"$output")" -le 100 ]
+    done <<END
+operator status
+operator events
+operator cluster members
+operator perimeter show
+operator node list
+operator node get n1
+operator user list
+operator network list
+operator quota list
+operator audit list
+operator vm list --all
+carol audit verify alpha
+carol vm list
+carol vm get alpha
+carol vm owner list alpha
+carol vm disk list
+carol vm disk list alpha
+carol vm disk copies
+carol vm snapshot list alpha --all-disks
+carol vm label alpha
+END
+    [[ $output == *"東京 grün"*'\xc2\x9b' ]]
+    t operator vm list -o yaml
+    [[ $output == *'grün \u009B'* ]]
+}
+
+@test "names are completed live, or else from memory, and a mistyped one gets a suggestion" {
+    needs_launcher
+    rm -r "$(dirname "$(find "$perimeter" -name '*.VM' -print -quit)")"
+    [ "$(completed carol vm stop beta al)" = alpha ]
+    [ "$(completed carol vm ssh debian@be)" = debian@beta ]
+    [ "$(completed carol vm disk detach alpha a-)" = a-name-that-is-longe ]
+    [ "$(completed operator vm migrate alpha --node n)" = "n1 n2" ]
+    [ "$(completed operator network remove a)" = a-name-that-is- ]
+    [ "$(completed operator user remove ca)" = carol ]
+    [ -z "$(completed dave vm get al)" ]
+    # shellcheck disable=SC2016  # a hostile name
+    find "$perimeter" -name '*.VM' -exec sh -c 'echo "al\$(id)" >>"$1"' sh {} \;
+    [ "$(address=unix:$perimeter/nobody completed carol vm get al)" = alpha ]
+    t carol vm get alhpa
+    expect 4
+    [[ $errors == *"did you mean alpha?"* ]]
+    t operator node get n11
+    [[ $errors == *"did you mean n1?"* ]]
+    t operator network remove a-name-that-is
+    [[ $errors == *"did you mean a-name-that-is-?"* ]]
+}
+
+@test "several VMs need one passphrase and one confirmation, and completion needs neither" {
+    needs_launcher
+    openssl pkcs8 -topk8 -scrypt -in carol.key -passout pass:secret -out locked.key
+    cp carol.key.crt locked.key.crt
+    export TCCP_PASSPHRASE_COMMAND="echo asked >>$perimeter/asked; echo secret"
+    ctl locked vm list
+    [ "$(completed locked vm delete be)" = beta ]
+    ctl locked vm stop alpha beta --force --wait
+    [ "$(wc -l <asked)" = 2 ]
+    t carol vm delete alpha beta
+    expect 64
+    at_terminal n carol vm delete alpha beta
+    expect 1
+    [ "$(states)" = "stopped stopped" ]
+    at_terminal y locked vm delete alpha beta
+    expect 0
+    [[ $output == *"alpha: It can never"*"beta: It can never"*"Delete alpha, beta? "*"beta is deleted"* ]]
+    [ "$(wc -l <asked)" = 3 ]
+    [ -z "$(states)" ]
+    [ -z "$(completed locked vm delete be)" ]
 }

@@ -50,6 +50,19 @@ TEST(yaml_keeps_strings_apart_from_other_scalars)
     free(text);
 }
 
+TEST(json_and_yaml_escape_what_would_steer_a_terminal_or_end_a_line)
+{
+    OWN(value)
+    struct value *string =
+        value_string("\xc3\xa4\x7f\xc2\x85\xc2\x9b\xe2\x80\xa8\xd8\x9c\xef\xbf\xbe");
+    char *json = printed(string, value_print_json), *yaml = printed(string, value_print_yaml);
+
+    assert_string_equal(json, "\"\xc3\xa4\\u007F\\u0085\\u009B\\u2028\\u061C\\uFFFE\"\n");
+    assert_string_equal(yaml, json);
+    free(json);
+    free(yaml);
+}
+
 TEST(json_has_the_keys_in_order)
 {
     OWN(value) struct value *object = value_object();
@@ -94,7 +107,8 @@ TEST(json_is_what_another_library_writes)
     char every[128 + 4] = "\xe2\x82\xac", *text, *again;
     json_t *json;
 
-    for (int character = 1; character < 128; character++) {
+    /* That library leaves DEL as it is. */
+    for (int character = 1; character < 0x7f; character++) {
         every[2 + character] = (char)character;
     }
     value_set_string(object, every, every);

@@ -255,7 +255,7 @@ TEST(a_start_is_repeated_only_after_a_transient_refusal)
                               .refusal_detail = cases[i].detail};
 
         expect(&story, "start", NULL, cases[i].changes ? EXIT_DONE : EXIT_FAILED,
-               cases[i].changes ? "starts from its disk" : cases[i].detail);
+               cases[i].changes ? "runs from its disk" : cases[i].detail);
         assert_int_equal(story.changes, cases[i].changes);
     }
 }
@@ -265,7 +265,7 @@ TEST(a_start_is_awaited_through_an_automatic_restart)
     struct story story = {.before = {"stopped"},
                           .after = {{"lost", .restart_pending = true}, {"running"}}};
 
-    expect(&story, "start", NULL, EXIT_DONE, "starts from its disk");
+    expect(&story, "start", NULL, EXIT_DONE, "runs from its disk");
     assert_int_equal(story.looks, 2);
 }
 

@@ -242,6 +242,7 @@ TEST(what_is_about_the_vm_says_what_becomes_of_its_second_disks)
     struct story story = {0};
 
     expect(&story, LINE("get", {"web"}, NULL), EXIT_DONE, "\"data\"");
-    expect(&story, LINE("snapshot list", {"web"}, NULL), EXIT_DONE, "--disk for those of: data");
+    expect(&story, LINE("snapshot list", {"web"}, NULL), EXIT_DONE,
+           "--all-disks adds those of: data");
     expect(&story, LINE("delete", {"web"}, NULL), EXIT_DONE, "data disks are detached and kept");
 }
