@@ -191,6 +191,12 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
         }
         (void)snprintf(message, sizeof message, "%s is still %s after %u s%s", wait->subject->name,
                        wait->still ?: sight.state, session_timeout_s(session), sight.detail);
+        /* That a VM is running says nothing about its new rules, disk or snapshot. */
+        if (!wait->still && strcmp(sight.state, "running") == 0) {
+            (void)snprintf(message, sizeof message, "gave up after %u s of waiting until %s %s%s",
+                           session_timeout_s(session), wait->subject->name, wait->until,
+                           sight.detail);
+        }
         now_ms = time_boot_ms();
         rest(&sight, now_ms - begun_ms, now_ms - asked_ms);
     }
