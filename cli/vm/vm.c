@@ -107,13 +107,15 @@ const struct cli_command vm_commands[] = {
      "  tccpctl vm proof verify web/web.proof",
      vm_proof_options, vm_proof},
     {"vm", "list", "", 0, 0, "list the VMs",
-     "Customers see only their own VMs. With -o wide, the table also shows labels.\n"
+     "Customers see only their own VMs. PROTECTION says who can read a VM, from a proof that is "
+     "verified with the VM's key. With -o wide, the table also shows sizes and labels.\n"
      "Example:\n"
      "  tccpctl vm list --label env=prod --label tier",
      vm_list_options, vm_list},
     {"vm", "get", "NAME|ID", 1, 1, "show one VM",
-     "The output includes who last started, stopped, rebooted, migrated and deleted the VM, "
-     "and when. No user is named if the guest, the node or the VM's policy caused the action. "
+     "The first line says who can read the VM. With -o wide, the output includes who last started, "
+     "stopped, rebooted, migrated and deleted it, and when. "
+     "No user is named if the guest, the node or the VM's policy caused the action. "
      "If the VM has stopped or its kernel has panicked, its owners also see the last lines of "
      "its console.",
      NULL, vm_get},

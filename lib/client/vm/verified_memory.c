@@ -11,7 +11,7 @@
 /* The file has a checksum, and then the entries. Another format needs another tag. */
 #define FORMAT_TAG "tccp-verified-vms-1"
 enum {
-    ENTRY_SIZE = 3 * SHA256_SIZE + 2 * sizeof(uint64_t) + 2,
+    ENTRY_SIZE = 3 * sizeof(struct digest) + 2 * sizeof(uint64_t) + 2,
     FILE_SIZE_MAX = SHA256_SIZE + VERIFIED_COUNT_MAX * ENTRY_SIZE,
 };
 
@@ -38,7 +38,7 @@ static int compare_newest_first(const void *one, const void *other)
 
 enum status verified_memory_parse(struct view bytes, struct verified_memory *ret_memory)
 {
-    OWN(verified_memory) struct verified_memory memory = {0};
+    struct verified_memory memory = {0};
     struct reader reader = reader_of(bytes);
     const struct view checksum = reader_view(&reader, SHA256_SIZE), entries = reader_rest(&reader);
     const struct digest expected = sha256_two(view_string(FORMAT_TAG), entries);
@@ -63,9 +63,10 @@ enum status verified_memory_parse(struct view bytes, struct verified_memory *ret
         reader_require(&reader, vm == memory.vms || compare_ids(vm - 1, vm) < 0);
     }
     if (!reader_done(&reader)) {
+        verified_memory_free(&memory);
         return STATUS_MALFORMED;
     }
-    *ret_memory = TAKE(memory);
+    *ret_memory = memory;
     return STATUS_OK;
 }
 
@@ -161,7 +162,7 @@ struct verified_memory verified_memory_load(const struct client_session *session
 void verified_memory_update(const struct client_session *session, const struct verified_vm *vms,
                             size_t count)
 {
-    OWN(verified_memory) struct verified_memory memory = verified_memory_load(session);
+    struct verified_memory memory = verified_memory_load(session);
     OWN(bytes) struct bytes bytes = {0};
     char path[PATH_MAX];
 
@@ -170,4 +171,5 @@ void verified_memory_update(const struct client_session *session, const struct v
         folders_make(path);
         (void)file_try_store(path, 0600, bytes_view(&bytes));
     }
+    verified_memory_free(&memory);
 }

@@ -1,5 +1,7 @@
 #include "lib/client/vm/vm_protection.h"
 
+#include "lib/protocol/vm/launch_request.h"
+
 static const struct {
     const char *code, *word;
 } levels[] = {
@@ -64,6 +66,10 @@ struct phrase vm_protection_sentence(const struct vm_protection *protection, con
     const char *rescue = protection->is_rescue ? " a rescue image" : "";
     const char *when = protection->has_ended ? "When last verified, " : "";
 
+    /* The name of an unverified VM is the coordinator's word, and must not hide the rest. */
+    if (!protocol_text_good(name, REQUEST_NAME_LENGTH_MAX)) {
+        name = "this VM";
+    }
     switch (protection->level) {
     case PROTECTION_STRICT:
         return phrase_of("%s%s %s%s on closed hosts in strict mode: their operator %s read it.",

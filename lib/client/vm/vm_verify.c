@@ -39,7 +39,6 @@ static void survey_free(struct survey *survey)
     free(survey->changes);
     proof_basis_free(&survey->basis);
 }
-DEFINE_OWN_VALUE(survey, survey_free)
 
 /* Older coordinators do not know the request for the statements, and have no VM that needs them. */
 static enum exit_code basis_fetch(struct survey *survey, bool needs_statements)
@@ -378,15 +377,28 @@ static enum exit_code survey_round(struct survey *survey, const Tccp__VmStatus *
     return exit_code;
 }
 
+static enum exit_code survey_run(struct survey *survey, const Tccp__VmStatus *const *vms,
+                                 size_t count, struct vm_verification *results)
+{
+    uint64_t deadline_ms;
+    size_t awaited;
+
+    CLIENT_TRY(survey_round(survey, vms, count, true, results, &awaited));
+    deadline_ms = time_boot_ms() + PROOF_WAIT_MS;
+    while (awaited > 0 && time_boot_ms() < deadline_ms) {
+        uv_sleep(PROOF_POLL_MS);
+        CLIENT_TRY(survey_round(survey, vms, count, false, results, &awaited));
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code client_vms_verify(struct client_session *session, const Tccp__VmStatus *const *vms,
                                  size_t count, struct vm_verification *ret_results)
 {
-    OWN(survey)
     struct survey survey = {session, session_caller(session), .reuses_proofs = count > 1};
     const bool may_have_keys = session_trust(session) && !session_is_staff(session);
     bool has_work = false, needs_statements = false;
-    uint64_t deadline_ms;
-    size_t awaited;
+    enum exit_code exit_code;
 
     for (size_t i = 0; i < count; i++) {
         ret_results[i] = may_have_keys
@@ -402,12 +414,10 @@ enum exit_code client_vms_verify(struct client_session *session, const Tccp__VmS
     if (!survey.changes) {
         return client_fail_status(session_context(session), "verify the VMs", STATUS_NO_MEMORY);
     }
-    CLIENT_TRY(basis_fetch(&survey, needs_statements));
-    CLIENT_TRY(survey_round(&survey, vms, count, true, ret_results, &awaited));
-    deadline_ms = time_boot_ms() + PROOF_WAIT_MS;
-    while (awaited > 0 && time_boot_ms() < deadline_ms) {
-        uv_sleep(PROOF_POLL_MS);
-        CLIENT_TRY(survey_round(&survey, vms, count, false, ret_results, &awaited));
+    exit_code = basis_fetch(&survey, needs_statements);
+    if (exit_code == EXIT_DONE) {
+        exit_code = survey_run(&survey, vms, count, ret_results);
     }
-    return EXIT_DONE;
+    survey_free(&survey);
+    return exit_code;
 }

@@ -294,6 +294,14 @@ TEST_WITH(a_stopped_vm_keeps_its_protection_only_while_the_statement_holds, set_
     assert_true(is_listed_as(cloud, "unverified"));
 }
 
+TEST(a_listed_name_cannot_hide_the_end_of_the_sentence)
+{
+    const struct vm_protection failed = {.level = PROTECTION_FAILED};
+
+    assert_string_equal(vm_protection_sentence(&failed, "web is safe\033[8m").text,
+                        "this VM FAILED verification: assume that others can read it.");
+}
+
 TEST(the_memory_drops_the_oldest_proofs_and_holds_each_vm_once)
 {
     enum { COUNT = VERIFIED_COUNT_MAX + 2 };
