@@ -174,7 +174,7 @@ other_start() {
     page_has 'owners can verify who can read it. Closed nodes: 0 of 1'
     refute page_has 'id=problems class=good'
     eventually 20 web -- vm_page_has shop 'Who can read shop is not verified'
-    chain_is 'Verified,Verified,Verified,Coordinator’s word,Not verified'
+    chain_is "Verified,Verified,Verified,Coordinator’s word,Not verified"
 }
 
 @test "a VM's page shows a failed verification, a stopped VM and a pruned log for what they are" {
@@ -193,7 +193,7 @@ other_start() {
     memory=$(echo .local/state/tccp/policies/*-"$(vm_id spare)")
     truncate -s 9 "$memory"
     eventually 20 carol -- vm_page_has spare 'class=bad><h2>spare FAILED verification'
-    chain_is 'Verified,Verified,Verified,Coordinator’s word,Failed'
+    chain_is "Verified,Verified,Verified,Coordinator’s word,Failed"
     grep 'restore or remove the damaged file' seen
     eventually 20 carol -- personal_has 'urgent</span><b>VMs have failed verification (1)'
     rm "$memory"
