@@ -200,3 +200,26 @@ faint_texts() {
     refute shows body "$(cat revoked)"
     process_end carol
 }
+
+@test "a VM's page loads by itself, is legible, fits a phone and violates no policy" {
+    local width scheme
+
+    personal_start carol --no-browser
+    eventually 30 carol -- personal_has '1,990 more'
+    visit 'vms&q=vm1999'
+    act '//a[.="vm1999"]' click
+    eventually 30 carol -- shows '#chain' 'Key holders'
+    visit "paused&vm=$(vm_id vm1999)"
+    shows '#releases' Launch
+    for width in 360 1280; do
+        for scheme in light dark; do
+            screen $width $scheme
+            screenshot "vm-$width-$scheme"
+            [ "$(faint_texts)" = '[]' ]
+            [ "$(evaluate 'return document.documentElement.scrollWidth <= innerWidth')" = true ]
+        done
+    done
+    [ "$(evaluate 'return document.scripts.length + performance.getEntriesByType("resource").length')" = 0 ]
+    refute grep 'Content Security Policy' <<<"$(drive se/log '{"type": "browser"}')"
+    process_end carol
+}
