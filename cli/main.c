@@ -303,5 +303,6 @@ int main(int argc, char **argv)
     }
     cli_release_events(&cli);
     config_file_cleanup(&cli.context);
+    private_key_free(cli.owned_key);
     return (int)exit_code;
 }

@@ -404,7 +404,7 @@ static enum exit_code vm_apply(struct cli *cli)
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see that OWN frees it. */
     CLI_TRY(files_read(cli, &job));
     CLI_TRY(identity_load(cli, false, &job.identity));
-    inner.unlocked_key = job.identity.key;
+    cli->unlocked_key = inner.unlocked_key = job.identity.key;
     CLI_TRY(level_check(&inner, &job));
     for (size_t i = 0; i < job.count; i++) {
         inner.client.subject = argument_at(cli, i);

@@ -78,6 +78,7 @@ struct cli {
 
     /* The identity's key, so that its passphrase is needed once for many sessions. May be NULL. */
     struct private_key *unlocked_key;
+    struct private_key *owned_key; /* the same, if cli_identity_key() has loaded it */
 
     struct held_events *held; /* see cli_hold_events() */
     int progress_length;      /* of the line on the terminal */
@@ -85,6 +86,8 @@ struct cli {
 
 /* Connects cli->client to the terminal and to the user's state directory. `cli` must not move. */
 void cli_connect_terminal(struct cli *cli);
+/* Unlocks the identity's key on first use. It stays valid until the program ends. */
+enum exit_code cli_identity_key(const struct cli *cli, const struct private_key **ret_key);
 /* With JSON output, the standard error of a command that fails must be valid JSON. So messages are
  * held until the result is known, and become part of the error if there is one. */
 void cli_hold_events(struct cli *cli);

@@ -11,6 +11,7 @@
 #include "cli/common/value.h"
 
 #include "lib/base/format.h"
+#include "lib/settings/user_key.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -282,10 +283,30 @@ static bool is_cancelled(UNUSED void *argument)
             sigismember(&waiting, SIGHUP) == 1);
 }
 
+enum exit_code cli_identity_key(const struct cli *cli, const struct private_key **ret_key)
+{
+    struct cli *terminal = terminal_of(cli);
+
+    if (!terminal->unlocked_key) {
+        OWN(identity) struct identity identity = {.key = NULL};
+
+        CLI_TRY(user_identity_load(CLI_SETTINGS(terminal), true, &identity));
+        terminal->unlocked_key = terminal->owned_key = TAKE(identity.key);
+    }
+    *ret_key = terminal->unlocked_key;
+    return EXIT_DONE;
+}
+
+static enum exit_code unlock_identity(void *argument, const struct private_key **ret_key)
+{
+    return cli_identity_key(argument, ret_key);
+}
+
 void cli_connect_terminal(struct cli *cli)
 {
-    cli->client.listener = (struct client_listener){
-        on_event, on_progress, on_waiting, has_person, on_question, is_cancelled, cli};
+    cli->client.listener =
+        (struct client_listener){on_event,    on_progress,  on_waiting, has_person,
+                                 on_question, is_cancelled, cli,        unlock_identity};
     user_state_locate(&cli->client);
     cli->client.is_watched = isatty(STDERR_FILENO);
 }

@@ -2,6 +2,7 @@
 
 #include "cli/vm/vm_owners.h"
 
+#include "lib/client/library/image_library.h"
 #include "lib/client/vm/disk_copies.h"
 #include "lib/protocol/wire/signed_message.h"
 
@@ -84,6 +85,7 @@ enum exit_code user_replace_key(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(replacement_ask(cli, session, key, true));
     CLI_TRY(leftovers_confirm(cli, session));
+    CLI_TRY(image_library_share(&cli->client, session_identity(session)->key, key));
     session_restart_timeout(session);
     old_key = session_caller(session);
     job = owner_report_job(&report, session);

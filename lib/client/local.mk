@@ -41,6 +41,10 @@ lib_client_libclient_a_SOURCES = \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
 	%D%/disk/snapshot_restore.c %D%/disk/snapshot_restore.h \
 	%D%/image/backup_info.c %D%/image/backup_info.h \
+	%D%/image/default_user.c %D%/image/default_user.h \
+	%D%/image/wrapped_key.c %D%/image/wrapped_key.h \
+	%D%/library/disk_source.c %D%/library/disk_source.h \
+	%D%/library/image_library.c %D%/library/image_library.h \
 	%D%/image/image_delivery.c %D%/image/image_delivery.h \
 	%D%/image/image_disk.c %D%/image/image_disk.h \
 	%D%/image/image_folder.c %D%/image/image_folder.h \

@@ -4,6 +4,7 @@ noinst_LIBRARIES += lib/crypto/libcrypto.a
 lib_crypto_libcrypto_a_SOURCES = \
 	%D%/aead.c %D%/aead.h \
 	%D%/aead_context.c %D%/aead_context.h \
+	%D%/checksum.c %D%/checksum.h \
 	%D%/curve25519.c %D%/curve25519.h \
 	%D%/der.c %D%/der.h \
 	%D%/entropy.c %D%/entropy.h \

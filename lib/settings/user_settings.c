@@ -21,6 +21,8 @@ static const struct config_key config_keys[] = {
     {.name = "format", .type = CONFIG_STRING},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
     {.name = "needs-strict", .type = CONFIG_FLAG},
+    {.name = "defaults", .type = CONFIG_STRING},
+    {.name = "image-mirror", .type = CONFIG_STRING},
 };
 
 const char *environment_value(const char *name)
@@ -63,24 +65,38 @@ void user_state_locate(struct client_context *client)
     }
 }
 
+static bool context_name_is_valid(const char *name)
+{
+    return !strchr(name, '/') && strlen(name) + sizeof ".conf" <= NAME_MAX;
+}
+
+bool user_context_path(const char *name, char ret_path[PATH_MAX])
+{
+    name = name ? name : environment_value("TCCP_CONTEXT");
+    if (!name) {
+        return path_of_config("config", PATH_MAX, ret_path);
+    }
+    return context_name_is_valid(name) &&
+           path_of_config(phrase_of("%s.conf", name).text, PATH_MAX, ret_path);
+}
+
 enum exit_code user_context_read(const struct client_context *client, const char *name,
                                  struct config_file **ret_file)
 {
-    static const char *const variables[] = {"TCCP_ADDR",  "TCCP_CONTEXT",   "TCCP_FORMAT",
-                                            "TCCP_HOSTS", "TCCP_PERIMETER", "TCCP_SUCCESSION_PIN"};
-    char path[PATH_MAX], file_name[NAME_MAX], error[CONFIG_ERROR_SIZE];
+    static const char *const variables[] = {
+        "TCCP_ADDR",      "TCCP_CONTEXT",        "TCCP_FORMAT",      "TCCP_HOSTS",
+        "TCCP_PERIMETER", "TCCP_SUCCESSION_PIN", "TCCP_IMAGE_MIRROR"};
+    char path[PATH_MAX], error[CONFIG_ERROR_SIZE];
 
     for (size_t i = 0; i < ARRAY_SIZE(variables); i++) {
         CLIENT_TRY(
             client_refuse_secret(client, variables[i], environment_value(variables[i]) ?: ""));
     }
     name = name ? name : environment_value("TCCP_CONTEXT");
-    if (name && (strchr(name, '/') ||
-                 snprintf(file_name, sizeof file_name, "%s.conf", name) >= (int)sizeof file_name)) {
+    if (name && !context_name_is_valid(name)) {
         return client_fail_usage(client, "%s is not a valid context name", name);
     }
-    if (!path_of_config(name ? file_name : "config", sizeof path, path) ||
-        (!name && !file_exists(path))) {
+    if (!user_context_path(name, path) || (!name && !file_exists(path))) {
         return EXIT_DONE;
     }
     if (!file_exists(path)) {
@@ -148,8 +164,8 @@ enum exit_code user_perimeter_id(const struct user_settings *settings, struct di
     if (!text) {
         return client_fail(
             settings->client, EXIT_USAGE,
-            "pass --perimeter tccp1-..., set TCCP_PERIMETER, or set it in the context; "
-            "get the id from the perimeter's key holders",
+            "run `tccpctl join`; or pass --perimeter tccp1-..., set TCCP_PERIMETER, or set it in "
+            "the context; get the id from the perimeter's key holders",
             "no perimeter is pinned");
     }
     if (perimeter_id_parse(text, ret_id) != STATUS_OK) {

@@ -14,6 +14,8 @@
  *     -o          TCCP_FORMAT     format = "table"
  *                                 needs-host-profile = true
  *                                 needs-strict = true
+ *                 TCCP_DEFAULTS   defaults = "0.5"              those of `tccpctl join`
+ *             TCCP_IMAGE_MIRROR   image-mirror = "https://..."
  */
 #ifndef TCCP_SETTINGS_USER_SETTINGS_H
 #define TCCP_SETTINGS_USER_SETTINGS_H
@@ -34,6 +36,11 @@ struct user_settings {
     struct private_key *unlocked_key;
 };
 
+/* The value of `defaults` that `join` writes. A later release may offer further ones. */
+#define JOIN_DEFAULTS "0.5"
+
+/* The file of the context that `name` or TCCP_CONTEXT names, or else of the default one. */
+bool user_context_path(const char *name, char ret_path[PATH_MAX]);
 /* `name` may be NULL. If no context is named and there is no default one, *ret_file is unchanged.
  */
 enum exit_code user_context_read(const struct client_context *client, const char *name,

@@ -105,7 +105,8 @@ static enum exit_code disks_write(struct backup_export *backup, struct export_co
     work->description.flags |= backup->lacks_added_profile ? BACKUP_LACKS_KERNEL_PROFILE : 0;
     if (backup->request->must_be_complete &&
         (work->description.flags & BACKUP_LACKS_KERNEL_PROFILE)) {
-        return client_fail(client, EXIT_FAILED, "drop --complete to do without it",
+        return client_fail(client, EXIT_FAILED,
+                           "pass --allow-incomplete instead of --complete to do without it",
                            "the backup would lack a kernel profile of the VM");
     }
     CLIENT_TRY(export_copies_begin(backup->session, backup->request->snapshot, copies));
@@ -126,10 +127,13 @@ static enum exit_code directory_write(struct backup_export *backup, struct expor
     const struct export_request *request = backup->request;
     const struct digest perimeter_id =
         request->perimeter_id ? *request->perimeter_id : session_trust(backup->session)->root.id;
+    const struct digest image =
+        image_manifest_digest(bytes_view(&backup->vm.request.manifest_bytes));
     OWN(image_work) struct image_work work = {.key_file = request->key_file};
 
     work.manifest = backup->vm.request.manifest;
     work.manifest.second_disk_count = 0;
+    work.default_user = default_user_load(client, &image);
     vm_spec_to_image(&backup->spec, &work.manifest);
     CLIENT_TRY(image_work_begin(client, what, request->out, &work));
     if (launch_policy_needs_closed_hosts(&backup->spec.settings.policy)) {

@@ -98,6 +98,17 @@ static void failure_send(const struct client_context *client, const char *code, 
     }
 }
 
+enum exit_code client_fail_again(const struct client_context *client, enum exit_code exit_code,
+                                 const struct client_failure *failure, const char *hint)
+{
+    struct client_context plain = *client;
+
+    /* The text has its subject already. */
+    plain.subject = NULL;
+    failure_send(&plain, failure->code, failure->text, hint);
+    return exit_code;
+}
+
 static const char *exit_code_name(enum exit_code exit_code)
 {
     switch (exit_code) {

@@ -67,6 +67,8 @@ struct client_failure {
     char text[CLIENT_TEXT_SIZE], hint[CLIENT_TEXT_SIZE];
 };
 
+struct private_key;
+
 /* Each function may be NULL. */
 struct client_listener {
     void (*on_event)(void *argument, const struct client_event *event);
@@ -81,6 +83,8 @@ struct client_listener {
     /* Long work polls this, and cleans up before it fails. */
     bool (*is_cancelled)(void *argument);
     void *argument;
+    /* Lends the user's private key until the program ends, or reports a failure. */
+    enum exit_code (*unlock_identity)(void *argument, const struct private_key **ret_key);
 };
 
 struct client_context {
@@ -124,6 +128,9 @@ enum exit_code client_fail_about(const struct client_context *client, const char
 /* "PATH:LINE:COLUMN: ...", or "PATH: ..." if the error is about the whole text. */
 enum exit_code client_fail_text(const struct client_context *client, const char *path,
                                 const struct text_error *error);
+/* Reports a failure that a copy of the context has caught, with its code and this hint. */
+enum exit_code client_fail_again(const struct client_context *client, enum exit_code exit_code,
+                                 const struct client_failure *failure, const char *hint);
 enum exit_code exit_code_of(enum refusal_code code);
 
 /* These return EXIT_DONE for STATUS_OK alone, and report any other status. */

@@ -253,6 +253,20 @@ int file_open_regular(const char *path)
     return fd_open_regular(AT_FDCWD, path, O_RDONLY);
 }
 
+/* Where the file system lacks O_TMPFILE, the name is gone before the first byte comes. */
+int file_open_scratch(const char *directory)
+{
+    OWN(fd) int fd = open(directory, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
+    char path[PATH_MAX + sizeof "/scratch"];
+
+    if (fd >= 0) {
+        return fd_take(&fd);
+    }
+    (void)snprintf(path, sizeof path, "%s/scratch", directory);
+    fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return fd >= 0 && unlink(path) == 0 ? fd_take(&fd) : -1;
+}
+
 enum status file_read_at(int directory, const char *name, size_t size_max,
                          struct bytes *ret_content)
 {

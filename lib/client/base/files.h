@@ -49,7 +49,9 @@ void path_beside(const char *path, const char *name, size_t size, char *ret_path
 
 /* For reading; -1 with errno. A pipe or a device of that name holds nobody up. Reports nothing. */
 int file_open_regular(const char *path);
-/* Reads such a file, as openat() finds it. STATUS_IO sets errno. */
+/* An empty file without a name in the directory's file system, or -1 with errno. */
+int file_open_scratch(const char *directory);
+/* Reads a regular file, as openat() finds it. STATUS_IO sets errno. */
 WARN_UNUSED enum status file_read_at(int directory, const char *name, size_t size_max,
                                      struct bytes *ret_content);
 

@@ -144,7 +144,8 @@ enum exit_code plain_disk_open(const struct client_context *client,
             format);
     }
     /* A pipe with that name would hold us up. */
-    ret_disk->fd = open(given, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    ret_disk->fd = open(request->disk_path ? request->disk_path : given,
+                        O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (ret_disk->fd < 0 || fstat(ret_disk->fd, &info) != 0) {
         return client_fail(client, EXIT_NOT_FOUND, "", "cannot open %s: %s", given,
                            strerror(errno));

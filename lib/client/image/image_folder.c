@@ -3,6 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/image/wrapped_key.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "lib/profile/kernel_profile.h"
@@ -235,6 +236,28 @@ uint64_t image_folder_disk_size(const struct image_folder *folder)
 
 /* --- the key --- */
 
+static enum exit_code key_unwrap(const struct client_context *client, const char *path,
+                                 struct secret *key)
+{
+    OWN(secret) struct secret file = TAKE(*key);
+    const struct private_key *identity;
+    enum status status;
+
+    if (!client->listener.unlock_identity) {
+        return client_fail(client, EXIT_DENIED, "use an image from `tccpctl image seal`",
+                           "%s is encrypted to an identity, and only tccpctl opens it", path);
+    }
+    CLIENT_TRY(client->listener.unlock_identity(client->listener.argument, &identity));
+    status = wrapped_key_open(secret_view(&file), identity, key);
+    if (status == STATUS_NOT_FOUND) {
+        return client_fail(client, EXIT_DENIED, "pass the --identity that has sealed the image",
+                           "%s is encrypted to another identity", path);
+    }
+    return status == STATUS_OK ? EXIT_DONE
+                               : client_fail(client, EXIT_UNTRUSTED, "restore it from your backup",
+                                             "the image's key %s is damaged", path);
+}
+
 enum exit_code vm_key_load(const struct client_context *client, const char *folder,
                            const char *path, struct secret *ret_key)
 {
@@ -246,13 +269,15 @@ enum exit_code vm_key_load(const struct client_context *client, const char *fold
         CLIENT_TRY(path_in(client, folder, IMAGE_KEY_FILE, inside));
         path = inside;
     }
-    if (stat(path, &about) == 0 && (about.st_mode & 077)) {
+    CLIENT_TRY(file_load_secret(client, path, &key));
+    if (wrapped_key_is_one(secret_view(&key))) {
+        CLIENT_TRY(key_unwrap(client, path, &key));
+    } else if (stat(path, &about) == 0 && (about.st_mode & 077)) {
         return client_fail(
             client, EXIT_DENIED,
             "if nobody has read it, run chmod 600 on it; otherwise seal the image again",
             "the image's key %s can be read by others", path);
     }
-    CLIENT_TRY(file_load_secret(client, path, &key));
     if (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key))) {
         return client_fail(client, EXIT_FAILED, "", "%s is not an image key: %d bytes are expected",
                            path, VM_KEY_SIZE);

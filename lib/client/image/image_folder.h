@@ -8,8 +8,8 @@
  *     settings        of a backup only (lib/protocol/disk/backup_settings.h)
  *     description     of a backup only (lib/protocol/disk/backup_description.h)
  *     left-out        of a backup that lacks data disks (lib/client/image/backup_info.h)
- *     vm.key          the image's key, 32 bytes, mode 0600, unless it lies elsewhere; each VM's
- *                     own key is derived from it
+ *     vm.key          the image's key, mode 0600, unless it lies elsewhere; 32 bytes, or
+ *                     encrypted to an identity; each VM's own key is derived from it
  *     vm.key.closed   reserves the image for closed hosts (lib/client/image/image_protection.h)
  *
  * All but vm.key may be published: the disk is encrypted, and whoever changes anything is noticed.
@@ -69,7 +69,7 @@ WARN_UNUSED enum status image_profile_read(const char *folder, const struct dige
 uint64_t image_folder_disk_size(const struct image_folder *folder);
 
 /* The image's key, from `path` or, if that is NULL, the directory's vm.key. The file must be
- * readable only by its owner. */
+ * readable only by its owner, or else be encrypted to the user's identity (wrapped_key.h). */
 enum exit_code vm_key_load(const struct client_context *client, const char *folder,
                            const char *path, struct secret *ret_key);
 

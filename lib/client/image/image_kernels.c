@@ -206,6 +206,31 @@ const char *disk_foreign_loader(const struct client_context *client, int disk_fd
     return architecture;
 }
 
+struct default_user disk_default_user(const struct client_context *client, int disk_fd)
+{
+    OWN(bytes) struct bytes devices = {0};
+    struct default_user user = {""};
+    size_t count = 0;
+    char *rest;
+
+    if (grub_ask(client, disk_fd, "ls", NULL, LISTING_SIZE_MAX, &devices) != STATUS_OK) {
+        return user;
+    }
+    for (const char *device = strtok_r((char *)devices.data, " \n", &rest);
+         device && !*user.name && count++ < DEVICE_COUNT_MAX;
+         device = strtok_r(NULL, " \n", &rest)) {
+        OWN(bytes) struct bytes config = {0};
+        char path[DISK_KERNEL_PATH_SIZE];
+
+        (void)snprintf(path, sizeof path, "%s/etc/cloud/cloud.cfg", device);
+        if (device_is_in_disk(device) &&
+            grub_ask(client, disk_fd, "cat", path, LISTING_SIZE_MAX, &config) == STATUS_OK) {
+            user = default_user_parse(bytes_view(&config));
+        }
+    }
+    return user;
+}
+
 enum status disk_kernel_read(const struct client_context *client, int disk_fd,
                              const struct disk_kernel *kernel, struct bytes *ret_content)
 {

@@ -6,7 +6,7 @@
 #ifndef TCCP_CLIENT_IMAGE_KERNELS_H
 #define TCCP_CLIENT_IMAGE_KERNELS_H
 
-#include "lib/client/base/context.h"
+#include "lib/client/image/default_user.h"
 
 enum { DISK_KERNEL_COUNT_MAX = 32, DISK_KERNEL_PATH_SIZE = 320 };
 
@@ -24,6 +24,8 @@ WARN_UNUSED enum status disk_kernels_find(const struct client_context *client, i
 /* The architecture whose UEFI boot loader the disk has, as in "64-bit Arm". NULL if it has one for
  * x86-64, or none, or cannot be read. */
 const char *disk_foreign_loader(const struct client_context *client, int disk_fd);
+/* The default user of the disk's cloud-init. */
+struct default_user disk_default_user(const struct client_context *client, int disk_fd);
 /* The content of one of them; fails likewise. */
 WARN_UNUSED enum status disk_kernel_read(const struct client_context *client, int disk_fd,
                                          const struct disk_kernel *kernel,

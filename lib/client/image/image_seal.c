@@ -61,6 +61,9 @@ static enum exit_code disk_examine(const struct client_context *client,
     } else if (disk->has_efi_partition && !disk->has_boot_sector) {
         CLIENT_TRY(architecture_check(client, request->disk, disk_foreign_loader(client, disk_fd)));
     }
+    if (request->finds_default_user) {
+        work->default_user = disk_default_user(client, disk_fd);
+    }
     return !request->skips_profile
                ? image_profile_make(client, request, kernel, disk_fd, work, ret_profile)
                : EXIT_DONE;
@@ -80,8 +83,8 @@ static enum exit_code disk_examine_named(const struct client_context *client,
 
     (void)snprintf(nameless, sizeof nameless, "/proc/self/fd/%d", plain->fd);
     (void)snprintf(path, sizeof path, "%s/plain", work->folder);
-    if (kernel.size == 0 && fstat(plain->fd, &about) == 0 && about.st_nlink == 0 &&
-        linkat(AT_FDCWD, nameless, AT_FDCWD, path, AT_SYMLINK_FOLLOW) == 0) {
+    if ((kernel.size == 0 || request->finds_default_user) && fstat(plain->fd, &about) == 0 &&
+        about.st_nlink == 0 && linkat(AT_FDCWD, nameless, AT_FDCWD, path, AT_SYMLINK_FOLLOW) == 0) {
         named_fd = open(path, O_RDONLY | O_CLOEXEC);
     }
     exit_code = disk_examine(client, request, kernel, &plain->image,
@@ -97,13 +100,21 @@ static enum exit_code disk_seal(const struct client_context *client,
                                 struct image_work *work, struct bytes *ret_profile)
 {
     OWN(plain_disk) struct plain_disk plain = {.fd = -1};
+    struct stat about;
 
     CLIENT_TRY(plain_disk_open(client, request, work, &plain));
     CLIENT_TRY(disk_examine_named(client, request, kernel, &plain, work, ret_profile));
     if (work->manifest.kernel.size == 0) {
         platform_fit_disk(client, request, &plain.image, &work->manifest.platform);
     }
-    return plain_disk_seal(client, request, &plain, work);
+    CLIENT_TRY(plain_disk_seal(client, request, &plain, work));
+    if (request->disk_changed_at && (stat(request->disk_path, &about) != 0 ||
+                                     about.st_mtim.tv_sec != request->disk_changed_at->tv_sec ||
+                                     about.st_mtim.tv_nsec != request->disk_changed_at->tv_nsec)) {
+        return client_fail(client, EXIT_FAILED, "stop whatever writes to it, and try again",
+                           "%s was changed while it was being sealed", request->disk);
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code blob_copy(const struct client_context *client, const struct image_work *work,
@@ -128,7 +139,8 @@ enum exit_code image_seal(const struct client_context *client, const struct seal
                           struct image_summary *ret_summary)
 {
     OWN(image_work)
-    struct image_work work = {.key_file = request->key_file, .manifest = request->shape};
+    struct image_work work = {
+        .key_file = request->key_file, .wraps_key = request->wraps_key, .manifest = request->shape};
     OWN(bytes) struct bytes kernel = {0}, initrd = {0}, profile = {0};
 
     CLIENT_TRY(image_work_begin(client, "seal the image", request->out, &work));
@@ -164,6 +176,8 @@ static enum exit_code summary_load(const struct client_context *client,
         summary->profile = profile;
     }
     silent.failure = &ignored;
+    /* Only a backup needs its key here, and that is never encrypted to an identity. */
+    silent.listener.unlock_identity = NULL;
     if (key_file) {
         CLIENT_TRY(vm_key_load(client, folder->path, key_file, key));
     } else {

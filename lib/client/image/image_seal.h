@@ -8,8 +8,13 @@
 
 #include "lib/client/image/image_trust.h"
 
+#include <time.h>
+
 struct seal_request {
     const char *disk, *out;
+    const char *disk_path; /* where to open the disk, if `disk` is only its title */
+    /* If it is set, sealing fails unless the disk's file still has this modification time. */
+    const struct timespec *disk_changed_at;
     const char *format;               /* of the disk, such as "qcow2"; NULL: detect it */
     const char *key_file;             /* NULL: vm.key in `out` */
     const char *kernel, *initrd;      /* NULL: the disk's boot loader starts the guest */
@@ -18,6 +23,8 @@ struct seal_request {
     struct image_manifest shape; /* only its size, command line and platform */
     bool firmware_is_fixed;      /* Otherwise a disk that needs UEFI gets it. */
     bool skips_profile, needs_host_profile;
+    bool wraps_key;          /* The key's file is encrypted to the signer (wrapped_key.h). */
+    bool finds_default_user; /* and stores it (default_user.h) */
     const struct private_key *signer;
     struct digest perimeter_id;
 };

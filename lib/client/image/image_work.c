@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
+#include "lib/client/image/wrapped_key.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/image_copy.h"
 
@@ -23,7 +24,7 @@ enum exit_code image_fail_cancelled(const struct client_context *client)
     return client_fail(client, EXIT_FAILED, "", "interrupted: nothing was sealed");
 }
 
-static void folder_remove(const char *path)
+void image_work_discard(const char *path)
 {
     DIR *folder = opendir(path);
     const struct dirent *entry;
@@ -40,7 +41,7 @@ static void folder_remove(const char *path)
 void image_work_free(struct image_work *work)
 {
     if (work->folder[0]) {
-        folder_remove(work->folder);
+        image_work_discard(work->folder);
     }
     if (work->folder[0] && work->has_key_elsewhere) {
         (void)unlink(work->key_path);
@@ -103,18 +104,10 @@ enum exit_code image_work_begin(const struct client_context *client, const char 
     return EXIT_DONE;
 }
 
-/* Where the file system lacks O_TMPFILE, the name is gone before the first byte comes. */
 enum status image_work_scratch(const struct image_work *work, int *ret_fd)
 {
-    char path[IMAGE_PATH_SIZE + sizeof "/scratch"];
-
-    *ret_fd = open(work->folder, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
-    if (*ret_fd >= 0) {
-        return STATUS_OK;
-    }
-    (void)snprintf(path, sizeof path, "%s/scratch", work->folder);
-    *ret_fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    return *ret_fd >= 0 && unlink(path) == 0 ? STATUS_OK : STATUS_IO;
+    *ret_fd = file_open_scratch(work->folder);
+    return *ret_fd >= 0 ? STATUS_OK : STATUS_IO;
 }
 
 /* Kernel and initrd may be the same file. */
@@ -190,11 +183,18 @@ enum exit_code image_work_sign(const struct client_context *client, struct image
 static enum exit_code key_write(const struct client_context *client, struct image_work *work)
 {
     const bool is_elsewhere = work->key_file != NULL;
+    OWN(bytes) struct bytes wrapped = {0};
+    struct view content = secret_view(&work->key);
     char inside[IMAGE_PATH_SIZE];
 
+    if (work->wraps_key) {
+        CLIENT_TRY(
+            client_check(client, "encrypt the image's key",
+                         wrapped_key_add((struct view){0}, content, work->signer, &wrapped)));
+        content = bytes_view(&wrapped);
+    }
     CLIENT_TRY(path_in(client, work->folder, IMAGE_KEY_FILE, inside));
-    CLIENT_TRY(
-        file_create(client, is_elsewhere ? work->key_path : inside, 0600, secret_view(&work->key)));
+    CLIENT_TRY(file_create(client, is_elsewhere ? work->key_path : inside, 0600, content));
     work->has_key_elsewhere = is_elsewhere;
     return EXIT_DONE;
 }
@@ -232,7 +232,11 @@ enum exit_code image_work_publish(const struct client_context *client, struct im
 enum exit_code image_work_end(const struct client_context *client, struct image_work *work)
 {
     CLIENT_TRY(key_write(client, work));
+    default_user_store(client, &work->image, work->default_user);
     CLIENT_TRY(image_work_publish(client, work, FOLDER_MODE));
+    if (work->wraps_key) {
+        return EXIT_DONE;
+    }
     client_note(
         client,
         "keep %s secret and back it up, because whoever has it can read the image; publish only "

@@ -6,6 +6,7 @@
 #ifndef TCCP_CLIENT_IMAGE_WORK_H
 #define TCCP_CLIENT_IMAGE_WORK_H
 
+#include "lib/client/image/default_user.h"
 #include "lib/client/image/image_folder.h"
 #include "lib/protocol/disk/backup_description.h"
 
@@ -18,7 +19,9 @@ struct image_work {
     char key_path[IMAGE_PATH_SIZE];                     /* where the key is to be */
     bool has_key_elsewhere;                             /* that was written, outside the folder */
     struct secret key;                                  /* the image's */
+    bool wraps_key;                                     /* Its file is encrypted to the signer. */
     bool had_vtpm; /* the files from which a backup is made hold one */
+    struct default_user default_user;
     struct image_manifest manifest;
     struct backup_description description; /* of a backup: its time, and what it lacks */
 
@@ -30,6 +33,9 @@ struct image_work {
 /* Whatever was not finished goes away. */
 void image_work_free(struct image_work *work);
 DEFINE_OWN_VALUE(image_work, image_work_free)
+
+/* Removes the directory of unfinished work, whose name ends with ".new". */
+void image_work_discard(const char *path);
 
 /* Begins the directory `out` under a fresh key. *work is zeroes, apart from its manifest and
  * key_file. `what`: "seal the image". */

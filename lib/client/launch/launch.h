@@ -18,8 +18,8 @@ enum exit_code launch_prove(struct launch_job *launch, struct verified_proof *re
 /* A dry run of a prepared job, which keeps and uploads nothing. The response has launch_places. */
 enum exit_code launch_try(struct client_session *session, struct launch_job *launch,
                           Tccp__AdminResponse **ret_response);
-/* Reports what would stand against the launch from a backup that does not exist yet. The job is
- * not prepared, and its source has only a specification and a disk size. */
+/* Reports what would stand against the launch from a backup or image that does not exist yet.
+ * The job is not prepared. Its source is pending, or has only a specification and a disk size. */
 enum exit_code launch_foresee(struct client_session *session, struct launch_job *launch);
 
 #endif

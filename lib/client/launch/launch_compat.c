@@ -58,6 +58,7 @@ static const char *first_format_obstacle(const struct launch_job *launch)
     const struct image_manifest *manifest = &launch->source->image.manifest;
     bool needs_more = launch->source->is_backup || !guest_platform_is_first(&manifest->platform);
 
+    needs_more |= launch->request->context_is_from_join && !launch->spec.is_ephemeral;
     if (manifest->second_disk_count > 0) {
         return "a backup with data disks needs members and nodes of this release: ask the operator";
     }

@@ -195,12 +195,15 @@ enum exit_code launch_hosts_verify(struct launch_job *launch)
 enum exit_code launch_hosts_announce(const struct launch_job *launch, bool is_dry_run)
 {
     const char *name = launch->spec.settings.name, *reason = host_choice_reason(launch->hosts);
+    const bool is_expected =
+        launch->hosts == HOSTS_CLOSED_BY_WISH ||
+        (launch->hosts == HOSTS_CLOSED_BY_CONTEXT && launch->request->context_is_from_join);
 
     /* `vm apply` tries each launch first, and one announcement is enough. */
     if (is_dry_run && launch->request->is_declared) {
         return EXIT_DONE;
     }
-    if (reason && launch->hosts != HOSTS_CLOSED_BY_WISH) {
+    if (reason && !is_expected) {
         client_note(launch->client, "%s requires the host profile, because %s", name, reason);
     }
     if (launch->hosts != HOSTS_ANY_AFTER_WARNING) {

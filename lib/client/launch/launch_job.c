@@ -110,7 +110,7 @@ static enum exit_code tokens_check(const struct launch_job *launch)
     }
     /* An owner can add the profile again that an older backup lacks. */
     if (health_policy_token_needs(policy, PROPERTY_RUNTIME) && !launch->source->is_backup &&
-        digest_is_zero(&launch->spec.kernel_profile)) {
+        !launch->source->is_pending && digest_is_zero(&launch->spec.kernel_profile)) {
         return client_fail(
             launch->client, EXIT_FAILED,
             "seal the image with a kernel profile, or use --tokens startup-integrity",
@@ -129,11 +129,16 @@ static enum exit_code boot_disk_resolve(struct launch_job *launch)
         return client_fail_usage(launch->client, "--ephemeral and --disk-size exclude each other: "
                                                  "an ephemeral disk has its image's size");
     }
-    if (spec->disk_size && image_size == 0) {
-        return client_fail(launch->client, EXIT_FAILED,
-                           "launch from a directory that has all of the image's files",
-                           "cannot create a persistent disk: the image's disk is not in the "
-                           "directory, so its size is not known");
+    if (launch->source->is_pending) {
+        return EXIT_DONE;
+    }
+    if (image_size == 0 &&
+        (spec->disk_size || (launch->request->context_is_from_join && !spec->is_ephemeral))) {
+        return client_fail(
+            launch->client, EXIT_FAILED,
+            "launch from a directory that has all of the image's files, or with --ephemeral",
+            "cannot create a persistent disk: the image's disk is not in the "
+            "directory, so its size is not known");
     }
     if (spec->disk_size && spec->disk_size < image_size) {
         return client_fail_usage(launch->client,

@@ -24,6 +24,7 @@ struct launch_source {
     enum image_protection protection;
     uint64_t disk_size; /* bytes; 0 if the disk is not in the directory */
     bool is_backup;
+    bool is_pending;         /* It is not sealed yet, so nothing is known of its disk or kernel. */
     struct backup_info info; /* not verified yet */
     struct vm_spec spec;     /* what a VM inherits from it */
 };
@@ -40,6 +41,7 @@ struct vm_launch_request {
     bool names_restart;    /* Otherwise a VM may restart if its disk is persistent. */
     bool allows_ordinary_hosts;
     bool context_needs_host_profile;
+    bool context_is_from_join; /* A disk is then ephemeral only on request. */
     enum profile_demand proof_demand;
     bool is_repeat;       /* Sends the launch that is recorded under the VM's name. */
     bool is_declared;     /* The caller compares the VM of this name with a file afterwards. */

@@ -14,6 +14,7 @@ UNIT_CLI = \
 	tests/unit/cli/test_policy_make \
 	tests/unit/cli/test_request \
 	tests/unit/cli/test_session \
+	tests/unit/cli/test_image_library \
 	tests/unit/cli/test_size_text \
 	tests/unit/cli/test_strict_rules \
 	tests/unit/cli/test_table \
@@ -62,6 +63,7 @@ tests_unit_cli_test_user_data_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST) $(JANSSON_LIBS)
 tests_unit_cli_test_request_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_image_library_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
