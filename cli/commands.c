@@ -15,6 +15,7 @@ const struct option_spec common_options[] = {
     {"context", 0, "NAME", "read settings from ~/.config/tccp/NAME.conf"},
     {"timeout", 0, "DURATION", "time limit (default: 30s, or 10m when waiting for a VM)"},
     {"wait", 0, NULL, "wait for a member and for the result, up to --timeout"},
+    {"no-wait", 0, NULL, "do not wait for the result, even in a context from `join`"},
     {"passphrase-file", 0, "FILE", "read a passphrase from this file's first line"},
     {"yes", 'y', NULL, "do not ask for confirmation"},
     {"quiet", 'q', NULL, "print no messages except errors and some warnings"},
@@ -33,8 +34,9 @@ static const struct option_spec owner_options[] = {
 
 const struct option_spec *command_noun_options(const struct cli_command *command)
 {
-    /* The commands that take only a directory make a new VM, which is the caller's own. */
+    /* The commands that take only an image make a new VM, which is the caller's own. */
     return strcmp(command->noun, "vm") == 0 && strcmp(command->arguments, "DIR") != 0 &&
+                   strcmp(command->verb, "launch") != 0 &&
                    strcmp(command->verb, "owner restore") != 0
                ? owner_options
                : NULL;
@@ -118,7 +120,7 @@ extern const struct cli_command ete_commands[], perimeter_commands[], policy_com
     vm_owner_commands[], vm_label_commands[], vm_disk_commands[], vm_snapshot_commands[],
     vm_backup_commands[], vm_incremental_commands[], vm_tpm_commands[], vm_health_commands[],
     vm_profile_commands[], vm_console_commands[], vm_screenshot_commands[], vm_stats_commands[],
-    vm_inventory_commands[], token_commands[], upgrade_commands[];
+    vm_inventory_commands[], token_commands[], upgrade_commands[], join_commands[];
 
 static const struct cli_command *const tables[] = {
     ete_commands,           perimeter_commands,
@@ -136,7 +138,8 @@ static const struct cli_command *const tables[] = {
     vm_profile_commands,    vm_console_commands,
     vm_screenshot_commands, vm_stats_commands,
     vm_inventory_commands,  token_commands,
-    upgrade_commands,       lone_commands,
+    upgrade_commands,       join_commands,
+    lone_commands,
 };
 
 const struct cli_command *command_at(size_t index)

@@ -295,6 +295,13 @@ void help_man(FILE *file)
          "A shell command whose first line of output is that key's passphrase."},
         {"TCCP_CONTEXT",
          "The name of a context, whose settings are read from ~/.config/tccp/NAME.conf."},
+        {"TCCP_DEFAULTS",
+         "With the value 0.5, commands have the defaults of a context from `join`. In a context, "
+         "the key is defaults."},
+        {"TCCP_IMAGE_MIRROR",
+         "An https URL or a directory that replaces the sites of Debian's and Ubuntu's images. In "
+         "a context, the key is image-mirror."},
+        {"SSL_CERT_FILE", "The CAs to trust when downloading an image."},
         {"TCCP_FORMAT", "The output format, as with -o."},
         {"TCCP_WIDTH", "The width at which tables wrap. The default is 100 columns, or the width "
                        "of a narrower terminal. With -o wide, nothing wraps."},

@@ -23,10 +23,11 @@ static const struct group roles[] = {
 };
 
 static const struct group subjects[] = {
-    {"The VM", {"name", "vcpu", "memory", "label", "vtpm", "watchdog"}},
+    {"The VM",
+     {"name", "vcpu", "memory", "label", "vtpm", "watchdog", "firmware", "cpu", "machine"}},
     {"Its image",
-     {"checksum", "key-file", "signed-by", "location", "image", "out", "snapshot", "complete",
-      "from", "region", "login-file", "ca", "launched-by"}},
+     {"checksum", "format", "key-file", "signed-by", "location", "image", "out", "snapshot",
+      "complete", "allow-incomplete", "from", "region", "login-file", "ca", "launched-by"}},
     {"Disks", {"disk", "disk-size", "ephemeral", "leave-out"}},
     {"Network and login",
      {"network", "allow", "ssh-key", "user-data", "hostname", "tokens", "token-issuer"}},

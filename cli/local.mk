@@ -186,15 +186,20 @@ cli_libcli_a_SOURCES = \
 	%D%/site/site_strict.c %D%/site/site_strict.h \
 	%D%/site/site_step.c %D%/site/site_step.h \
 	%D%/ssh/ssh_host.c %D%/ssh/ssh_host.h \
+	%D%/ssh/ssh_key_files.c %D%/ssh/ssh_key_files.h \
 	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \
 	%D%/ssh/vm_inventory.c \
 	%D%/ssh/vm_ssh.c %D%/ssh/vm_ssh.h \
 	%D%/support.c \
+	%D%/tenant/join.c \
+	%D%/tenant/join_context.c %D%/tenant/join_context.h \
 	%D%/tenant/quota.c \
 	%D%/tenant/tenant_commands.h \
 	%D%/tenant/user.c \
 	%D%/tenant/user_replace_key.c %D%/tenant/user_replace_key.h \
 	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
+	%D%/vm/launch_defaults.c %D%/vm/launch_defaults.h \
+	%D%/vm/launch_image.c %D%/vm/launch_image.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \
 	%D%/vm/policy_settings.c %D%/vm/policy_settings.h \
 	%D%/vm/spec_reader.c %D%/vm/spec_reader.h \

@@ -198,7 +198,7 @@ static enum exit_code schedule_run(struct cli *cli)
 
 static enum exit_code create_run(struct cli *cli)
 {
-    const bool waits = option_is_set(cli, "wait");
+    const bool waits = setting_waits(cli);
     OWN(client_session) struct client_session *session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(owned_vm) struct owned_vm vm = {0};

@@ -36,7 +36,9 @@ static enum exit_code export_open(const struct cli *cli, struct export_command *
     request->from = option_value(cli, "from");
     request->image = option_value(cli, "image");
     request->perimeter_id = other ? &command->perimeter_id : NULL;
-    request->must_be_complete = option_is_set(cli, "complete");
+    request->must_be_complete =
+        option_is_set(cli, "complete") ||
+        (setting_has_join_defaults(cli) && !option_is_set(cli, "allow-incomplete"));
     request->left_out = command->left_out;
     request->left_out_count = option_values(cli, "leave-out", command->left_out);
     if (other && perimeter_id_parse(other, &command->perimeter_id) != STATUS_OK) {

@@ -2,6 +2,7 @@
 
 #include "cli/common/output.h"
 
+#include "lib/client/base/files.h"
 #include "lib/daemon/config_file.h"
 
 #include <limits.h>
@@ -73,6 +74,27 @@ bool setting_needs_strict(const struct cli *cli)
     return cli->context && config_flag(cli->context, "needs-strict");
 }
 
+static const char *setting_defaults(const struct cli *cli)
+{
+    return user_setting(CLI_SETTINGS(cli), "TCCP_DEFAULTS", "defaults");
+}
+
+bool setting_has_join_defaults(const struct cli *cli)
+{
+    return setting_defaults(cli) != NULL;
+}
+
+bool setting_waits(const struct cli *cli)
+{
+    return option_is_set(cli, "wait") ||
+           (setting_has_join_defaults(cli) && !option_is_set(cli, "no-wait"));
+}
+
+const char *setting_image_mirror(const struct cli *cli)
+{
+    return user_setting(CLI_SETTINGS(cli), "TCCP_IMAGE_MIRROR", "image-mirror");
+}
+
 enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectation *expectation)
 {
     struct trust_anchor anchor;
@@ -104,11 +126,27 @@ static enum exit_code timeout_read(struct cli *cli)
     return exit_code;
 }
 
+static enum exit_code context_read(struct cli *cli)
+{
+    const char *name = option_value(cli, "context");
+    const bool creates_context = cli->command && strcmp(cli->command->noun, "join") == 0;
+    char path[PATH_MAX];
+
+    if (!creates_context || !user_context_path(name, path) || file_exists(path)) {
+        CLI_TRY(user_context_read(&cli->client, name, &cli->context));
+    }
+    if (setting_defaults(cli) && strcmp(setting_defaults(cli), JOIN_DEFAULTS) != 0) {
+        return report(cli, EXIT_USAGE, "correct TCCP_DEFAULTS or the context, or upgrade tccpctl",
+                      "the only value that this release knows for `defaults` is " JOIN_DEFAULTS);
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code settings_read(struct cli *cli)
 {
     const char *format;
 
-    CLI_TRY(user_context_read(&cli->client, option_value(cli, "context"), &cli->context));
+    CLI_TRY(context_read(cli));
     format =
         option_value(cli, "output") ?: user_setting(CLI_SETTINGS(cli), "TCCP_FORMAT", "format");
     if (format && !format_set(cli, format)) {
@@ -132,6 +170,8 @@ enum exit_code config_run(struct cli *cli)
         {"TIMEOUT", "timeout", 0},
         {"NEEDS HOST PROFILE", "needs_host_profile", 0},
         {"NEEDS STRICT", "needs_strict", 0},
+        {"DEFAULTS", "defaults", 0},
+        {"IMAGE MIRROR", "image_mirror", 0},
         {"SUCCESSION PIN", "succession_pin", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
@@ -150,6 +190,8 @@ enum exit_code config_run(struct cli *cli)
     value_set_number(object, "timeout", cli->client.timeout_s);
     value_set_bool(object, "needs_host_profile", setting_needs_host_profile(cli));
     value_set_bool(object, "needs_strict", setting_needs_strict(cli));
+    value_set_string(object, "defaults", setting_defaults(cli));
+    value_set_string(object, "image_mirror", setting_image_mirror(cli));
     value_set_string(object, "succession_pin", user_succession_text(CLI_SETTINGS(cli)));
     return output_object(cli, object, columns);
 }

@@ -23,6 +23,12 @@ struct user_settings cli_settings(const struct cli *cli);
 bool setting_needs_host_profile(const struct cli *cli);
 /* Whether it also demands strict mode, which implies the host profile. */
 bool setting_needs_strict(const struct cli *cli);
+/* Whether the defaults of `join` apply. Without them, commands keep those of earlier releases. */
+bool setting_has_join_defaults(const struct cli *cli);
+/* Whether a command waits for its result: with --wait, or by those defaults. */
+bool setting_waits(const struct cli *cli);
+/* NULL if images come from their publishers. */
+const char *setting_image_mirror(const struct cli *cli);
 /* Calls remember_load() with the pinned perimeter. */
 enum exit_code setting_expectation(const struct cli *cli, struct bundle_expectation *expectation);
 

@@ -51,7 +51,7 @@ struct value *second_disks_value(const Tccp__VmStatus *vm)
 struct vm_target vm_target_of(const struct cli *cli)
 {
     return (struct vm_target){argument_at(cli, 0), option_is_set(cli, "if-needed"),
-                              option_is_set(cli, "wait")};
+                              setting_waits(cli)};
 }
 
 struct client_context question_context(const struct cli *cli)

@@ -48,7 +48,7 @@ static enum exit_code request_read(const struct cli *cli, struct attest_request 
 {
     CLI_TRY(properties_read(cli, request));
     request->stops = option_is_set(cli, "stop");
-    request->waits = !request->stops && (option_is_set(cli, "wait") || option_is_set(cli, "out"));
+    request->waits = !request->stops && (setting_waits(cli) || option_is_set(cli, "out"));
     CLI_TRY(nonce_read(cli, &request->nonce));
     CLI_TRY(option_duration(cli, "every", HEALTH_PERIOD_MAX_S, &request->period_s));
     if (option_is_set(cli, "stop") && (option_is_set(cli, "every") || option_is_set(cli, "out"))) {

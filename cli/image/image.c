@@ -244,6 +244,7 @@ static enum exit_code seal_command(struct cli *cli)
         .firmware_is_fixed = option_is_set(cli, "firmware"),
         .skips_profile = option_is_set(cli, "no-kernel-profile"),
         .needs_host_profile = option_is_set(cli, "needs-host-profile"),
+        .finds_default_user = setting_has_join_defaults(cli),
     };
 
     CLI_TRY(shape_read(cli, &request.shape));

@@ -1,5 +1,6 @@
 #include "cli/ssh/ssh_wait.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/client/vm/name_scope.h"
 #include "lib/transport/timer.h"
 
@@ -14,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { CONNECT_MS = 2000, GREETING_MS = 15000, PAUSE_MS = 250 };
+enum { CONNECT_MS = 2000, GREETING_MS = 15000, PAUSE_MS = 250, OUTPUT_SIZE_MAX = 1 << 20 };
 
 /* Where ssh would connect, by its options and files together. */
 struct route {
@@ -42,59 +43,63 @@ static void route_read_line(struct route *route, char *line)
     }
 }
 
-/* `ssh -G ...`, with its output going to `fd`; -1 where it cannot be started. */
-static pid_t settings_ask(const char *const *words, int fd)
+/* Runs ssh with one more option, and returns what it prints on that descriptor. */
+static struct writer ssh_ask(const char *const *words, const char *option, int printed_fd)
 {
+    OWN(fd) int output = memfd_create("ssh", MFD_CLOEXEC);
+    struct writer text = writer_new(OUTPUT_SIZE_MAX);
     posix_spawn_file_actions_t actions;
     const char **arguments;
     size_t count = 0;
-    pid_t pid = -1;
+    pid_t pid;
 
     while (words[count]) {
         count++;
     }
     arguments = calloc(count + 2, sizeof *arguments);
-    if (arguments && posix_spawn_file_actions_init(&actions) == 0) {
+    if (output >= 0 && arguments && posix_spawn_file_actions_init(&actions) == 0) {
+        const int other_fd = printed_fd == STDOUT_FILENO ? STDERR_FILENO : STDOUT_FILENO;
+
         memcpy(arguments + 1, words, count * sizeof *words);
         arguments[0] = words[0];
-        arguments[1] = "-G";
-        if (posix_spawn_file_actions_adddup2(&actions, fd, STDOUT_FILENO) != 0 ||
-            posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0) !=
-                0 ||
+        arguments[1] = option;
+        if (posix_spawn_file_actions_adddup2(&actions, output, printed_fd) == 0 &&
+            posix_spawn_file_actions_addopen(&actions, other_fd, "/dev/null", O_WRONLY, 0) == 0 &&
             posix_spawnp(&pid, words[0], &actions, NULL, (char *const *)(uintptr_t)arguments,
-                         environ) != 0) {
-            pid = -1;
+                         environ) == 0) {
+            (void)waitpid(pid, NULL, 0);
+            (void)lseek(output, 0, SEEK_SET);
+            (void)!fd_read_rest(output, &text);
         }
         (void)posix_spawn_file_actions_destroy(&actions);
     }
     free(arguments);
-    return pid;
+    return text;
 }
 
 static struct route route_of(const char *const *words)
 {
+    OWN(writer) struct writer settings = ssh_ask(words, "-G", STDOUT_FILENO);
     struct route route = {.host = ""};
-    char *line = NULL;
-    size_t size = 0;
-    FILE *output;
-    int ends[2];
-    pid_t pid;
+    char *rest = NULL;
 
-    if (pipe2(ends, O_CLOEXEC) != 0) {
+    writer_u8(&settings, 0);
+    if (settings.status != STATUS_OK) {
         return route;
     }
-    pid = settings_ask(words, ends[1]);
-    (void)close(ends[1]);
-    output = fdopen(ends[0], "r");
-    while (output && getline(&line, &size, output) > 0) {
+    for (char *line = strtok_r((char *)settings.data, "\n", &rest); line;
+         line = strtok_r(NULL, "\n", &rest)) {
         route_read_line(&route, line);
     }
-    free(line);
-    (void)(output ? fclose(output) : close(ends[0]));
-    if (pid > 0) {
-        (void)waitpid(pid, NULL, 0);
-    }
     return route;
+}
+
+/* sshd listens a moment before systemd lets users in, and turns them away with this text. */
+static bool guest_is_booting(const char *const *probe)
+{
+    OWN(writer) struct writer messages = ssh_ask(probe, "-oBatchMode=yes", STDERR_FILENO);
+
+    return view_contains((struct view){messages.data, messages.size}, "System is booting up");
 }
 
 static int wait_for(int fd, short event, int limit_ms)
@@ -130,7 +135,8 @@ static int knock(const struct addrinfo *address)
     return error;
 }
 
-enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *const *words)
+enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *const *words,
+                        const char *const *probe)
 {
     const uint64_t until_ms = time_boot_ms() + (uint64_t)cli->client.timeout_s * 1000;
     const struct route route = route_of(words);
@@ -152,6 +158,9 @@ enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *con
         (void)poll(NULL, 0, PAUSE_MS);
     }
     freeaddrinfo(address);
+    while (error == 0 && has_said && time_boot_ms() < until_ms && guest_is_booting(probe)) {
+        (void)poll(NULL, 0, PAUSE_MS);
+    }
     if (error == ENETUNREACH) {
         return report(cli, EXIT_FAILED, "use -J HOST to connect through a host that has a route",
                       "this machine has no route to %s at %s", name, route.host);

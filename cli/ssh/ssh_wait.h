@@ -9,6 +9,9 @@
  * as --timeout says. Where ssh goes another way than straight there, or would fail by itself, there
  * is no waiting. name: of the VM.
  */
-enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *const *words);
+/* After a wait, it also waits until the guest lets users in. `probe` is a harmless login for that.
+ */
+enum exit_code ssh_wait(const struct cli *cli, const char *name, const char *const *words,
+                        const char *const *probe);
 
 #endif

@@ -1,21 +1,28 @@
 #include "cli/ssh/vm_ssh.h"
 
 #include "cli/ssh/ssh_host.h"
+#include "cli/ssh/ssh_key_files.h"
 #include "cli/ssh/ssh_wait.h"
 
+#include "lib/client/base/files.h"
+#include "lib/client/image/default_user.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_state.h"
 
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 enum {
-    WORD_COUNT_MAX = 32 + 2 * OPTION_COUNT_MAX + ARGUMENT_COUNT_MAX,
+    WORD_COUNT_MAX = 32 + 2 * SSH_KEY_FILE_COUNT + 2 * OPTION_COUNT_MAX + ARGUMENT_COUNT_MAX,
     /* A guest that was started or rebooted so short a time ago may be booting still. */
     BOOT_S = 600,
 };
+
+/* The options that decide how to log in, and not what to do then. */
+#define LOGIN_LETTERS "ilp46F"
 
 const struct option_spec vm_ssh_options[] = {
     {"ssh-identity", 'i', "FILE", "the private key to log in with"},
@@ -64,12 +71,14 @@ struct target {
     char destination[REQUEST_NAME_LENGTH_MAX + HOST_NAME_LENGTH_MAX + 1]; /* [USER@]HOST */
     char settings[SSH_SETTING_COUNT][sizeof(struct ssh_setting) + 64];    /* "-oKEYWORD=VALUE" */
     char name[REQUEST_NAME_LENGTH_MAX + 1];
+    struct default_user user; /* empty if the user has named one */
     bool may_be_booting, is_open;
 };
 
 struct words {
     const char *words[WORD_COUNT_MAX + 1];
     char letters[OPTION_COUNT_MAX][3];
+    char key_files[SSH_KEY_FILE_COUNT][PATH_MAX];
     size_t count;
 };
 
@@ -79,11 +88,48 @@ static void add(struct words *words, const char *word)
     words->words[words->count++] = word;
 }
 
+/* ssh ignores $HOME, where the launch has found the key, and a file can replace its defaults. */
+static void key_files_add(struct words *words)
+{
+    for (size_t i = 0; i < SSH_KEY_FILE_COUNT; i++) {
+        if (ssh_key_file_at(i, words->key_files[i]) && file_exists(words->key_files[i])) {
+            add(words, "-i");
+            add(words, words->key_files[i]);
+        }
+    }
+}
+
+/* Checks the options for ssh that follow the "--". */
+static bool arguments_name_user(const struct cli *cli)
+{
+    for (size_t i = 1; i < cli->argument_count; i++) {
+        const char *word = cli->arguments[i];
+        const bool is_value =
+            i > 1 && strlen(cli->arguments[i - 1]) == 2 && cli->arguments[i - 1][0] == '-';
+        const char *setting = strncmp(word, "-o", 2) == 0 ? word + 2 : word;
+
+        if (word[0] != '-' && !is_value) {
+            return false;
+        }
+        if (strncmp(word, "-l", 2) == 0 || strncasecmp(setting, "User=", 5) == 0 ||
+            strncasecmp(setting, "User ", 5) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ssh takes the first value that it gets for an option: nothing that follows, and no file, can make
  * it accept another host key, or a connection that was opened under other terms. */
-static void words_make(const struct cli *cli, const struct target *target, struct words *words)
+static void words_make(const struct cli *cli, const struct target *target, bool is_probe,
+                       struct words *words)
 {
     add(words, "ssh");
+    if (is_probe) {
+        add(words, "-nT");
+        add(words, "-oClearAllForwardings=yes");
+        add(words, "-oConnectTimeout=30");
+    }
     add(words, "-oControlPath=none");
     for (size_t i = 0; i < SSH_SETTING_COUNT; i++) {
         add(words, target->settings[i]);
@@ -95,13 +141,27 @@ static void words_make(const struct cli *cli, const struct target *target, struc
             spec != option_find_in(cli->command->options, spec->name, strlen(spec->name))) {
             continue; /* tccpctl's own */
         }
+        if (is_probe && !strchr(LOGIN_LETTERS, spec->letter)) {
+            continue;
+        }
         (void)snprintf(words->letters[i], sizeof words->letters[i], "-%c", spec->letter);
         add(words, words->letters[i]);
         if (cli->options[i].value) {
             add(words, cli->options[i].value);
         }
     }
+    if (setting_has_join_defaults(cli) && !option_is_set(cli, "ssh-identity")) {
+        key_files_add(words);
+    }
+    if (*target->user.name) {
+        add(words, "-l");
+        add(words, target->user.name);
+    }
     add(words, target->destination);
+    if (is_probe) {
+        add(words, "true");
+        return;
+    }
     for (size_t i = 1; i < cli->argument_count; i++) {
         add(words, cli->arguments[i]);
     }
@@ -132,6 +192,16 @@ static enum status target_fill(const struct cli *cli, const struct owned_vm *own
     for (size_t i = 0; i < SSH_SETTING_COUNT; i++) {
         (void)snprintf(target->settings[i], sizeof target->settings[i], "-o%s=%s",
                        host.settings[i].keyword, host.settings[i].value);
+    }
+    if (user.size == 0 && !option_is_set(cli, "login") && !arguments_name_user(cli)) {
+        const struct digest image =
+            image_manifest_digest(bytes_view(&owned->request.manifest_bytes));
+
+        target->user = default_user_load(&cli->client, &image);
+        if (!*target->user.name && setting_has_join_defaults(cli)) {
+            note(cli, "this machine does not know the default user of %s; name one as in debian@%s",
+                 owned->name, owned->name);
+        }
     }
     (void)snprintf(target->name, sizeof target->name, "%s", owned->name);
     target->may_be_booting = may_be_booting(owned->status);
@@ -170,10 +240,11 @@ static enum exit_code target_find(const struct cli *cli, struct target *target)
 enum exit_code vm_ssh(struct cli *cli)
 {
     struct target target = {.name = ""};
-    struct words words = {.count = 0};
+    struct words words = {.count = 0}, probe = {.count = 0};
 
     CLI_TRY(target_find(cli, &target));
-    words_make(cli, &target, &words);
+    words_make(cli, &target, false, &words);
+    words_make(cli, &target, true, &probe);
     if (!target.is_open && !option_is_set(cli, "port")) {
         client_warn(&cli->client, "ssh-port-closed",
                     "the firewall of %s does not allow tcp/22 from outside: see `tccpctl vm "
@@ -183,7 +254,7 @@ enum exit_code vm_ssh(struct cli *cli)
         cli->client.timeout_s = BOOT_S;
     }
     if (!option_is_set(cli, "print-config") && !option_is_set(cli, "control")) {
-        CLI_TRY(ssh_wait(cli, target.name, words.words));
+        CLI_TRY(ssh_wait(cli, target.name, words.words, probe.words));
     }
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGXFSZ, SIG_DFL);

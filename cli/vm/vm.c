@@ -76,22 +76,28 @@ OPTIONS(vm_list_options) = {
 };
 
 const struct cli_command vm_commands[] = {
-    {"vm", "launch", "DIR", 1, 1, "launch a VM from a sealed image",
-     "The command verifies the perimeter against the pinned id, seals the VM's key and policy "
-     "to the endorsed coordinator, and requests the launch. It writes the launch record to "
-     "DIR/NAME.launch. With --wait, it waits until the VM runs, verifies the proof of the "
-     "launch, and writes it to DIR/NAME.proof.\n"
-     "Each VM has its own key. Only the VM's node and its owners can read its host name, SSH "
-     "keys and user data.\n"
-     "The VM requires the host profile by default if its image is reserved for closed hosts, if "
-     "the context sets needs-host-profile, or if all hosts of the perimeter are closed. A launch "
-     "that requires it also reserves the image. If a perimeter has closed members and ordinary "
-     "nodes, any other launch warns, and asks on a terminal.\n"
-     "The boot disk is persistent, and is kept until `vm delete`, unless you pass --ephemeral. "
-     "The command warns if the disk cannot be persistent.\n"
-     "If the operator has set up an image store, the image is uploaded to it. Otherwise the "
-     "nodes must be able to read DIR or --location.\n"
-     "Example:\n"
+    {"vm", "launch", "IMAGE", 1, 1, "launch a VM",
+     "IMAGE is debian-12, debian-13, ubuntu-22.04, ubuntu-24.04 or ubuntu-26.04; a disk file; a "
+     "URL, with --checksum; or a directory from `image seal`, which comes first if it has such a "
+     "name. All but the last are checked and sealed into ~/.local/state/tccp/images, once for "
+     "closed and once for ordinary hosts, and get 1 vCPU and 1G of memory by default.\n"
+     "The command verifies the perimeter against the pinned id, encrypts the VM's own key and "
+     "policy to the coordinator, and requests the launch. With --wait, it waits until the VM runs "
+     "and verifies the proof. It keeps NAME.launch and NAME.proof in the sealed image's directory. "
+     "Only the VM's node and its owners can read its host name, SSH keys and user data.\n"
+     "In a context from `join`, the command waits, uses the only network and your SSH key, and "
+     "allows migration.\n"
+     "The VM requires closed hosts by default if its image is reserved for them, if the context "
+     "sets needs-host-profile, or if all hosts of the perimeter are closed. A launch that requires "
+     "them also reserves the image. If a perimeter has closed members and ordinary nodes, any "
+     "other launch warns, and asks on a terminal.\n"
+     "The boot disk is kept until `vm delete`, unless you pass --ephemeral. If it cannot be "
+     "persistent, the command warns, or fails in a context from `join`.\n"
+     "The image is uploaded to the operator's image store. Without one, the nodes must be able to "
+     "read the sealed image's directory or --location.\n"
+     "Examples:\n"
+     "  tccpctl vm launch debian-12 --name web\n"
+     "  tccpctl vm launch disk.qcow2 --name db --vcpu 2 --memory 4G --disk-size 20G\n"
      "  tccpctl vm launch web --name web --network lan \\\n"
      "      --ssh-key ~/.ssh/id_ed25519.pub --wait",
      vm_launch_options, vm_launch_run},
@@ -100,7 +106,8 @@ const struct cli_command vm_commands[] = {
      "FILE is the NAME.launch or NAME.proof file that `vm launch` wrote. `vm proof get` "
      "fetches and verifies the proof for the VM's current node. It also accepts a VM's name, "
      "but then saves nothing.\n"
-     "`vm proof verify` works offline, and exits with status 3 if the verification fails.\n"
+     "`vm proof verify` works offline, and exits with status 3 if the verification fails. It "
+     "accepts the name of a VM whose image `vm launch` has sealed on this machine.\n"
      "The proof of a rescue boot fails too, unless --rescue names the image that was booted.\n"
      "Examples:\n"
      "  tccpctl vm proof get web/web.launch --wait\n"
@@ -122,11 +129,12 @@ const struct cli_command vm_commands[] = {
     {"vm", "ssh", "[USER@]NAME|ID [-- [SSH-OPTION...] COMMAND...]", 1, ARGUMENT_COUNT_MAX,
      "log in to a VM with its verified host key",
      "The command runs ssh(1) so that it accepts only the VM's own host key, and exits with "
-     "the status of ssh. If the guest is still booting, it waits.\n"
+     "the status of ssh. If the guest is still booting, it waits. Without USER, it logs in as "
+     "the image's default user, if this machine has sealed the image.\n"
      "You can use the options of ssh. Put those that tccpctl also has (-o, -q, -v, -y and -V) "
      "after the --.\n"
      "Examples:\n"
-     "  tccpctl vm ssh debian@web -L 8080:localhost:80\n"
+     "  tccpctl vm ssh web -L 8080:localhost:80\n"
      "  tccpctl vm ssh debian@web -- -o ServerAliveInterval=30 uptime",
      vm_ssh_options, vm_ssh},
     {"vm", "allow", "NAME|ID RULES...", 2, ARGUMENT_COUNT_MAX, "set a VM's inbound firewall rules",

@@ -3,6 +3,8 @@
 #include "cli/common/label_options.h"
 #include "cli/common/output.h"
 #include "cli/image/image.h"
+#include "cli/vm/launch_defaults.h"
+#include "cli/vm/launch_image.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/spec_reader.h"
 #include "cli/vm/vm_commands.h"
@@ -10,6 +12,7 @@
 
 #include "lib/client/launch/launch.h"
 #include "lib/client/vm/owned_labels.h"
+#include "lib/client/vm/vm_protection.h"
 
 #include <stdio.h>
 
@@ -21,7 +24,7 @@ static enum exit_code launched_show(const struct cli *cli, const struct launch_j
         {"IMAGE", "image", COLUMN_WIDE},
         {"STATE", "state", 0},
         {"PERSISTENT", "disk_lasts", 0},
-        {"AUDIT LEAF", "audit_leaf", 0},
+        {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
         {"REVISION", "revision", COLUMN_WIDE},
         {"RECORD", "record", COLUMN_WIDE},
         {NULL, NULL, 0},
@@ -89,21 +92,41 @@ static enum exit_code launched_label(const struct cli *cli, struct client_sessio
     return exit_code;
 }
 
-static enum exit_code launch_run(struct cli *cli, struct client_session *session,
-                                 const struct launch_source *source)
+/* For people, a context from `join` shows the result and the next step instead of the proof. */
+static enum exit_code proved_show(const struct cli *cli, const struct launch_job *launch,
+                                  const struct verified_proof *proof)
 {
-    const struct spec_text given = spec_text_of_options(cli);
-    OWN(launch_input) struct launch_input input = {0};
+    const struct vm_protection protection = vm_protection_of_verdict(&proof->verdict);
+    const bool is_reachable = launch->spec.settings.network_count > 0;
+
+    if (!setting_has_join_defaults(cli) || cli->format != FORMAT_TABLE) {
+        return proof_show(cli, proof);
+    }
+    (void)printf("%s is running.\n%s\nNext: tccpctl vm %s %s\n", proof->name,
+                 vm_protection_sentence(&protection, proof->name).text,
+                 is_reachable ? "ssh" : "console", proof->name);
+    return output_end(cli);
+}
+
+static enum exit_code request_read(const struct spec_text *given,
+                                   const struct launch_source *source, struct launch_input *input)
+{
+    CLI_TRY(launch_input_read(given, source, input));
+    return label_options_read(given->cli, &input->request.spec.labels);
+}
+
+/* `session` may be NULL, so that a mistake in the request shows before a passphrase is asked. */
+static enum exit_code launch_run(const struct cli *cli, struct client_session *session,
+                                 const struct launch_source *source,
+                                 const struct vm_launch_request *request)
+{
     OWN(client_session) struct client_session *own_session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(launch_job)
-    struct launch_job launch = {
-        .client = &cli->client, .source = source, .request = &input.request};
+    struct launch_job launch = {.client = &cli->client, .source = source, .request = request};
     struct verified_proof proof;
     enum exit_code exit_code;
 
-    CLI_TRY(launch_input_read(&given, source, &input));
-    CLI_TRY(label_options_read(cli, &input.request.spec.labels));
     CLI_TRY(launch_job_prepare(&launch));
     if (!session) {
         CLI_TRY(cli_session_open(cli, false, &own_session));
@@ -116,24 +139,43 @@ static enum exit_code launch_run(struct cli *cli, struct client_session *session
     }
     exit_code = launch_perform(session, &launch);
     /* The attempt that got no answer has launched the VM, but has not labelled it. */
-    if (input.request.is_repeat && session_refusal(session) == REFUSAL_ALREADY_EXISTS) {
+    if (request->is_repeat && session_refusal(session) == REFUSAL_ALREADY_EXISTS) {
         (void)launched_label(cli, session, &launch);
     }
     CLI_TRY(exit_code);
     CLI_TRY(launched_label(cli, session, &launch));
-    if (!option_is_set(cli, "wait")) {
+    if (!setting_waits(cli)) {
         return launched_show(cli, &launch);
     }
     CLI_TRY(launch_prove(&launch, &proof));
-    return proof_show(cli, &proof);
+    return proved_show(cli, &launch, &proof);
 }
 
 enum exit_code vm_launch_run(struct cli *cli)
 {
-    OWN(launch_source) struct launch_source source = {.key_file = option_value(cli, "key-file")};
+    OWN(launch_image) struct launch_image image = {.disk.fd = -1};
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(launch_input) struct launch_input input = {0};
+    struct launch_defaults defaults = {.text = spec_text_of_options(cli)};
 
-    CLI_TRY(launch_source_open(&cli->client, argument_at(cli, 0), &source));
-    return launch_run(cli, NULL, &source);
+    if (option_is_set(cli, "may-migrate") && option_is_set(cli, "no-migrate")) {
+        return report_usage(cli, "--may-migrate and --no-migrate exclude each other");
+    }
+    if (option_is_set(cli, "ssh-key") && option_is_set(cli, "no-ssh-key")) {
+        return report_usage(cli, "--ssh-key and --no-ssh-key exclude each other");
+    }
+    CLI_TRY(launch_image_open(cli, &image));
+    if (image.source.is_pending || setting_has_join_defaults(cli)) {
+        CLI_TRY(cli_session_open(cli, false, &session));
+    }
+    if (setting_has_join_defaults(cli)) {
+        CLI_TRY(launch_defaults_choose(cli, session, &defaults));
+    }
+    CLI_TRY(request_read(&defaults.text, &image.source, &input));
+    if (image.source.is_pending) {
+        CLI_TRY(launch_image_seal(cli, session, &image, &input.request));
+    }
+    return launch_run(cli, session, &image.source, &input.request);
 }
 
 /* A backup does not say which of these its VM had, and the importer may not have seen the export.
@@ -159,6 +201,8 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
 {
     OWN(launch_source)
     struct launch_source source = {.key_file = option_value(cli, "key-file"), .is_backup = true};
+    const struct spec_text given = spec_text_of_options(cli);
+    OWN(launch_input) struct launch_input input = {0};
 
     CLI_TRY(launch_source_open(&cli->client, directory, &source));
     if (!copy_name && !option_is_set(cli, "again")) {
@@ -166,7 +210,8 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
     }
     (void)snprintf(source.spec.settings.name, sizeof source.spec.settings.name, "%s",
                    copy_name ?: "");
-    return launch_run(cli, session, &source);
+    CLI_TRY(request_read(&given, &source, &input));
+    return launch_run(cli, session, &source, &input.request);
 }
 
 enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *session,
@@ -207,15 +252,21 @@ static const struct option_spec shared_options[] = {
      "for it; root on an ordinary node can then read the VM and its image"},
     {"location", 0, "URL",
      "the directory or HTTP(S) URL where nodes find the image (default: the image store, or "
-     "else file://DIR)"},
+     "else the sealed image's own directory)"},
     {"validity", 0, "DURATION", "how long the launch ticket is valid (default: 1d)"},
 };
 static const struct option_spec run_options[] = {
     {"dry-run", 0, NULL,
      "launch nothing, but show how many nodes could run the VM, and why the others could not"},
-    {"again", 0, NULL, "repeat the launch that DIR/NAME.launch records, with its settings"},
+    {"again", 0, NULL, "repeat the recorded launch of this --name, with its settings"},
     KEY_FILE_OPTION,
     SIGNED_BY_OPTION,
+};
+static const struct option_spec image_options[] = {
+    LAUNCH_IMAGE_OPTIONS,
+    {"no-network", 0, NULL, "give the VM no NIC, even in a context from `join`"},
+    {"no-ssh-key", 0, NULL, "give the VM no SSH key, even in a context from `join`"},
+    {"no-migrate", 0, NULL, "do not allow migration, even in a context from `join`"},
 };
 static const struct option_spec copy_options[] = {
     {"out", 0, "DIR",
@@ -234,7 +285,7 @@ static const struct option_spec restore_options[] = {
 
 enum { ROW_OPTION_COUNT_MAX = 2 * VM_FIELD_COUNT_MAX };
 #define ROOM_WITH(own) (ROW_OPTION_COUNT_MAX + ARRAY_SIZE(shared_options) + ARRAY_SIZE(own) + 1)
-struct option_spec vm_launch_options[ROOM_WITH(run_options)],
+struct option_spec vm_launch_options[ROOM_WITH(run_options) + ARRAY_SIZE(image_options)],
     vm_import_options[ROOM_WITH(run_options)], vm_copy_options[ROOM_WITH(copy_options)],
     vm_restore_options[ROOM_WITH(restore_options)];
 
@@ -257,7 +308,8 @@ static struct option_spec *options_derive(struct option_spec *next, unsigned pat
 /* C cannot compute one constant table from another, and the table of commands points to these. */
 __attribute__((constructor)) static void option_tables_fill(void)
 {
-    memcpy(options_derive(vm_launch_options, 0), run_options, sizeof run_options);
+    memcpy(mempcpy(options_derive(vm_launch_options, 0), image_options, sizeof image_options),
+           run_options, sizeof run_options);
     memcpy(options_derive(vm_import_options, VM_PATH_IMPORT), run_options, sizeof run_options);
     (void)options_derive(mempcpy(vm_copy_options, copy_options, sizeof copy_options), VM_PATH_COPY);
     (void)options_derive(mempcpy(vm_restore_options, restore_options, sizeof restore_options),

@@ -25,6 +25,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
      "export this snapshot of each disk (default: take temporary snapshots)"},                     \
     {"complete", 0, NULL,                                                                          \
      "fail rather than skip a kernel profile, or a data disk that --leave-out does not name"},     \
+    {"allow-incomplete", 0, NULL, "skip those with a warning, even in a context from `join`"},     \
     {"from", 0, "DIR",                                                                             \
      "where the nodes' export directory is mounted on this machine (default: the same path as "    \
      "on the nodes)"},                                                                             \

@@ -45,7 +45,7 @@ static enum exit_code migrate_show(const struct cli *cli, const struct vm_result
         {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
-    const bool is_moved = option_is_set(cli, "wait");
+    const bool is_moved = setting_waits(cli);
 
     value_set_string(object, "name", result->subject.name);
     value_set_hex(object, "vm", digest_view(&result->subject.vm));

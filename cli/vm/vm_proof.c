@@ -8,6 +8,7 @@
 
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_folder.h"
+#include "lib/client/library/image_library.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -162,14 +163,32 @@ static enum exit_code proof_get(const struct cli *cli, const char *word)
     return proof_show(cli, &proof);
 }
 
-static enum exit_code verify_one(const struct cli *cli, const char *file, struct value *list)
+/* A VM's name stands for the proof that `vm launch` has kept in the state directory. */
+static enum exit_code proof_locate(const struct cli *cli, const char *word, char ret_file[PATH_MAX])
+{
+    const struct private_key *identity;
+    struct digest perimeter_id;
+    char directory[PATH_MAX];
+
+    if (proof_path_is_valid(word) || !typed_is_valid(TYPED_NAME, word, NULL) || file_exists(word)) {
+        return path_extend(&cli->client, word, "", ret_file);
+    }
+    CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
+    CLI_TRY(cli_identity_key(cli, &identity));
+    CLI_TRY(image_library_find_launch(&cli->client, &perimeter_id, identity, word, directory));
+    return path_in(&cli->client, directory, phrase_of("%s" LAUNCH_PROOF_SUFFIX, word).text,
+                   ret_file);
+}
+
+static enum exit_code verify_one(const struct cli *cli, const char *word, struct value *list)
 {
     OWN(recorded_vm) struct recorded_vm vm = {.path = ""};
     OWN(bytes) struct bytes bytes = {0};
     struct verified_proof proof;
     struct digest perimeter_id;
-    char path[PATH_MAX];
+    char file[PATH_MAX], path[PATH_MAX];
 
+    CLI_TRY(proof_locate(cli, word, file));
     CLI_TRY(proof_path(&cli->client, file, LAUNCH_PROOF_SUFFIX, sizeof path, path));
     CLI_TRY(file_load(&cli->client, path, LAUNCH_PROOF_SIZE_MAX, &bytes));
     CLI_TRY(recorded_vm_load(&cli->client, file, option_value(cli, "key-file"), &vm));
