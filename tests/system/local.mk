@@ -320,7 +320,7 @@ tests_support_tools_member_init_LDADD = $(LINK_TCD)
 # When a proof may say that a VM runs on closed hosts.
 TESTS += %D%/closed_hosts/host_profile.bats
 TESTS += %D%/closed_hosts/approvals.bats
-TESTS += %D%/closed_hosts/host_profile.bats %D%/closed_hosts/strict.bats
+TESTS += %D%/closed_hosts/host_profile.bats %D%/closed_hosts/strict.bats %D%/client/join.bats
 TESTS += %D%/closed_hosts/real_firmware.bats %D%/closed_hosts/site_file.bats
 TESTS += %D%/closed_hosts/site_apply.bats
 check_DATA += tests/support/tools/memory_lock.so
