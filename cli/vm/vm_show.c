@@ -543,8 +543,9 @@ static enum exit_code summary_print(const struct cli *cli, struct value *object,
                                     const Tccp__VmStatus *vm)
 {
     enum { OTHER_LINE_COUNT = 3 }; /* the sentence, and the heading of the console's lines */
+    enum { WRAPPED_LENGTH = 80 };  /* about what fits beside a title */
     struct column shown[ARRAY_SIZE(summary_columns) + 1] = {0};
-    size_t count = 0, room;
+    size_t count = 0, used = OTHER_LINE_COUNT, room;
 
     summary_set(object, vm);
     for (size_t i = 0; i < ARRAY_SIZE(summary_columns); i++) {
@@ -561,9 +562,10 @@ static enum exit_code summary_print(const struct cli *cli, struct value *object,
             value_set_string(object, summary_columns[i].key, text);
             free(text);
         }
+        used += 1 + strlen(value_string_at(object, summary_columns[i].key)) / WRAPPED_LENGTH;
     }
     CLI_TRY(output_object(cli, object, shown));
-    room = max_u64(SUMMARY_LINE_COUNT - OTHER_LINE_COUNT - count, QUOTED_LINE_COUNT_MIN);
+    room = max_u64(SUMMARY_LINE_COUNT - min_u64(used, SUMMARY_LINE_COUNT), QUOTED_LINE_COUNT_MIN);
     return last_lines_print(cli, value_get(object, "last_lines"),
                             vm->panicked_at_s ? PANIC_LINE_COUNT : room);
 }
