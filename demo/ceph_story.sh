@@ -63,7 +63,7 @@ END
     step "Launching the VM on n1"
     customer_add carol
     seal "$perimeter/image"
-    cat >"$dev/user-data" <<'END'
+    cat >"$perimeter/user-data" <<'END'
 #!/bin/sh
 # tccp.quiet
 touch /data/journal
@@ -76,14 +76,14 @@ while true; do
 done
 END
     perimeter_step customer vm launch "$perimeter/image" --name demo --node n1 --may-migrate --after 1s \
-        --user-data "$dev/user-data" --wait --timeout "${patience_s}s"
+        --user-data "$perimeter/user-data" --wait --timeout "${patience_s}s"
     wait_until "$patience_s" story_ceph_saved >/dev/null
     done_step "The VM runs on n1, and its disk is an image in the pool."
 
     step "Searching the image for the guest's text"
-    ceph_tool rbd export --no-progress "tccp/$(ceph_tool rbd ls tccp)" "$dev/exported"
-    [ "$(grep -acF 'a secret of the customer' "$dev/exported")" = 0 ]
-    rm "$dev/exported"
+    ceph_tool rbd export --no-progress "tccp/$(ceph_tool rbd ls tccp)" "$perimeter/exported"
+    [ "$(grep -acF 'a secret of the customer' "$perimeter/exported")" = 0 ]
+    rm "$perimeter/exported"
     done_step "Ceph's administrator exported the image, and found none of the guest's text."
 }
 

@@ -17,6 +17,8 @@ closed_subnet=192.0.2
 closed_cpu=max,-erms,-fsrm,-la57,-smap,-avx,-avx2,-fma,-f16c,-vaes
 # The limit for anything that includes a boot. Emulated hosts share the processor with each other and with other tests.
 closed_patience_s=900
+# tcg or kvm. The tests always emulate, so that their hosts are the same on every machine.
+closed_accelerator=tcg
 
 # Commands in the guide expect a person who confirms and types passphrases, and compile the programs once more.
 closed_wrappers()
@@ -89,6 +91,7 @@ closed_site()
 unset TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY TCCP_CONTEXT TCCP_HOSTS
 export PATH=${perimeter@Q}/bin:\$PATH no_proxy='*'
 source=${perimeter@Q}/bin variant=${closed_variant:-virtual} members='$members' nodes='$nodes'
+closed_subnet=$closed_subnet closed_accelerator=$closed_accelerator
 prefix=24 gateway=$closed_subnet.1 time_server=$closed_subnet.1
 store=$(cat "$perimeter/store/url")/ store_address=$closed_subnet.1
 cd ${desk@Q}
@@ -160,9 +163,10 @@ closed_mor_set()
 
 closed_on()
 {
-    local name=$1 socket=$perimeter/$1.tpm memory=512M devices
+    local name=$1 socket=$perimeter/$1.tpm memory=512M cpu=$closed_cpu devices
 
     [[ " $nodes " != *" $name "* ]] || memory=${closed_node_memory:-768M}
+    [ "$closed_accelerator" = tcg ] || cpu=host
     mapfile -t devices < <(closed_devices "$name")
     [ "${closed_iommu:-on}" = off ] || devices+=(-device intel-iommu)
     closed_mor_set "$name" || return
@@ -171,8 +175,9 @@ closed_on()
     process_start "$name-tpm" env "LD_PRELOAD=$programs/demo/sha256_tpm.so" \
         swtpm socket --tpm2 --tpmstate "dir=$perimeter/tpm/$name" --ctrl "type=unixio,path=$socket"
     wait_until 30 [ -S "$socket" ] || return
-    process_start "$name-qemu" qemu-system-x86_64 -machine q35,smm=on -accel tcg -cpu "$closed_cpu" -m "$memory" \
-        -nodefaults -display none -global driver=cfi.pflash01,property=secure,value=on -global ICH9-LPC.disable_s3=1 \
+    process_start "$name-qemu" qemu-system-x86_64 -machine q35,smm=on -accel "$closed_accelerator" -cpu "$cpu" \
+        -m "$memory" -nodefaults -display none \
+        -global driver=cfi.pflash01,property=secure,value=on -global ICH9-LPC.disable_s3=1 \
         -monitor "pipe:$perimeter/$name.monitor" \
         -drive if=pflash,format=raw,readonly=on,file=/usr/share/OVMF/OVMF_CODE_4M.secboot.fd \
         -drive "if=pflash,format=raw,file=$perimeter/$name.vars" \
@@ -224,10 +229,15 @@ closed_found_prepared()
     for name in $members $nodes; do
         closed_on "$name"
     done
+    closed_draft
+    closed_guide '4. Found the coordinator'
+}
+
+closed_draft()
+{
     closed_guide '3. Approve the hosts'
     # A guest under nested emulation can keep its host's only CPU from renewing a short lease.
     sed -i 's/^\( *lease = \).*/\1120s/' manifest
-    closed_guide '4. Found the coordinator'
 }
 
 carol()
@@ -271,6 +281,12 @@ closed_eventually()
 closed_plant()
 {
     mcopy -o -i "$perimeter/desk/$1.img@@$((1 + ${3:-0} * 128))M" "$2" ::/EFI/BOOT/BOOTX64.EFI
+}
+
+# closed_unplant NAME FILE SLOT: copies an image from the drive of a host that is off.
+closed_unplant()
+{
+    mcopy -n -i "$perimeter/desk/$1.img@@$((1 + $3 * 128))M" ::/EFI/BOOT/BOOTX64.EFI "$2"
 }
 
 # closed_build DIRECTORY OPTION...: builds images like the guide's first ones.

@@ -1,5 +1,5 @@
-# `./quickstart host`: the same VM on an ordinary and on a closed host. quickstart sources this after closed.sh, and
-# provides chapter, step and the other functions that tell a story.
+# `./quickstart host`: the same VM on an ordinary and on a closed host, and then a cloud of closed hosts for the user.
+# quickstart sources this after story.sh and closed.sh. The README shows the first three scenes as they are printed.
 # shellcheck shell=bash disable=SC2154,SC2034  # the variables are shared with quickstart and its libraries
 
 # The guest draws its password itself, so that it exists only in the guest's memory and on its owner's console.
@@ -20,13 +20,14 @@ story_read_memory()
 
 story_ordinary()
 {
-    chapter "An ordinary host" <<END
-On a host that runs plain Debian, the operator can log in as root.
-END
+    heading "An ordinary host: its operator can log in as root."
     step "Starting a coordinator, a node and a customer's VM"
-    perimeter=$dev/ordinary run=$dev/ordinary/run
+    perimeter=$dev/host/ordinary run=$dev/host/ordinary/run
+    # The plain demo may be running, and its VMs have the usual users.
+    perimeter_vm_uid=${perimeter_vm_uid:-780000}
     perimeter_make 1 1
-    perimeter_launcher n1
+    # This small guest boots in seconds, so the scene need not depend on a working KVM.
+    perimeter_accelerator=tcg perimeter_launcher n1
     perimeter_start tc1
     perimeter_bootstrap
     perimeter_enroll
@@ -34,39 +35,131 @@ END
     customer_add carol
     seal "$perimeter/web"
     wait_until 60 perimeter_node_serves n1
-    perimeter_step customer vm launch "$perimeter/web" --name web --user-data "$dev/user-data" --wait --timeout 2m
+    perimeter_step customer vm launch "$perimeter/web" --name web --user-data "$dev/host/user-data" --wait --timeout 2m
     wait_until 300 story_read_memory >"$run/secret"
-    done_step "A customer's VM made up a password. Root ran grep on the VM's memory:
+    done_step "A customer's VM made up a password. Root ran grep on the VM's memory, and found it:
    \"$(cat "$run/secret")\""
     perimeter_end
 }
 
+# A /dev/kvm of the module kvm_pvm runs only modified guests.
+story_accelerator()
+{
+    if [ "$perimeter_accelerator" != auto ]; then
+        printf '%s' "$perimeter_accelerator"
+    elif [[ -w /dev/kvm && ! -d /sys/module/kvm_pvm ]] && grep -qwE 'vmx|svm' /proc/cpuinfo; then
+        printf kvm
+    else
+        printf tcg
+    fi
+}
+
+# Chooses a range for the hosts and one for their guests, to which this machine has no routes yet.
+story_subnets_choose()
+{
+    local try number
+
+    for ((try = 0; try < 256; try++)); do
+        number=$(((dev_number + try) % 256))
+        closed_subnet=10.214.$number guest_subnet=10.215.$number
+        if [ -z "$(outside ip -4 route show root "$closed_subnet.0/24" &&
+            outside ip -4 route show root "$guest_subnet.0/24")" ]; then
+            return
+        fi
+    done
+    echo "this machine has routes to all of 10.214.0.0/15" >&2
+    return 1
+}
+
+# Connects this machine to the hosts' bridge. The hosts' namespace routes between that bridge and the guests' network,
+# which ends at the node's second NIC. Nothing leads from there to the Internet.
+story_network_connect()
+{
+    ip tuntap add n1-guests mode tap
+    ip address add "$guest_subnet.1/24" dev n1-guests
+    ip link set n1-guests up
+    sysctl -q net.ipv4.ip_forward=1
+    outside ip link add "$uplink" type veth peer name uplink netns $$
+    ip link set uplink master site up
+    outside ip address add "$closed_subnet.2/24" dev "$uplink"
+    outside ip link set "$uplink" up
+    outside ip route add "$guest_subnet.0/24" via "$closed_subnet.1"
+}
+
+# The guide's node has its guests on a VLAN, for which not every kernel has a driver. This one gets a second NIC, and a
+# sparse drive with room for cloud images.
+story_node_equip()
+{
+    local devices
+
+    sed -i 's/eth0\.7/eth1/' n1.conf
+    rm n1.img
+    perimeter_step tccpctl host image v1/node.efi --config n1.conf --out n1.img
+    truncate -s 64G n1.img
+    devices=$(closed_devices n1)
+    printf '%s\n' "$devices" -netdev tap,id=guests,ifname=n1-guests,script=no,downscript=no \
+        -device virtio-net-pci,netdev=guests,mac=02:00:00:00:02:12,romfile= >"$perimeter/n1.devices"
+}
+
+story_host_speaks_or_is_off()
+{
+    console_shows "$1" '^init: ' || ! process_alive "$1-qemu"
+}
+
+# Some hypervisors offer their guests a KVM that cannot run a firmware with Secure Boot.
+story_hosts_on()
+{
+    closed_on tc1
+    if [ "$closed_accelerator" = kvm ]; then
+        if ! wait_until "$silence_s" story_host_speaks_or_is_off tc1 || ! process_alive tc1-qemu; then
+            step_erase
+            printf 'KVM does not boot a closed host here, so the hosts are emulated.\n' >&2
+            closed_cut tc1
+            echo closed_accelerator=tcg >>"$perimeter/settings"
+            closed_enter
+            closed_on tc1
+        fi
+    fi
+    closed_on n1
+}
+
 story_closed()
 {
-    chapter "Closed hosts" <<END
-A closed host boots one signed image without a shell or a login, and proves
-that with its TPM. Here two such hosts boot in an emulator, which is slow.
-END
-    step "Building the images from Debian's packages"
-    perimeter=$dev run=$dev/run
+    heading "A closed host: it boots one signed image, which has no shell, no login and no grep."
+    step "Building the hosts' images from Debian's packages"
+    perimeter=$dev/host run=$dev/host/run
+    closed_accelerator=$(story_accelerator)
+    # This leaves room for two VMs of the default size.
+    closed_node_memory=${closed_node_memory:-3G}
+    story_subnets_choose
     closed_site tc1 n1
+    story_network_connect
     closed_guide '1. Build the images'
-    done_step "The images of a coordinator member and of a node are built and signed."
+    done_quietly "The images of a coordinator member and of a node are built and signed."
     detail "$(grep ' sha256:' "$run/guide.log")"
 
-    step "Booting both hosts, and approving them"
-    closed_found
-    done_step "The key holders approved both images. The hosts booted them and registered."
+    step "Booting two closed hosts, which takes minutes without KVM"
+    closed_guide '2. Prepare the drives'
+    story_node_equip
+    story_hosts_on
+    closed_draft
+    # The hosts' names resolve only in their own namespace.
+    sed -i "s/= tc1:/= $closed_subnet.11:/" manifest
+    closed_guide '4. Found the coordinator'
+    echo "export TCCP_ADDR=$closed_subnet.11:7440" >>"$perimeter/settings"
+    closed_enter
+    perimeter_step tccpctl network add lan --range "$guest_subnet.10-$guest_subnet.250/24" \
+        --gateway "$guest_subnet.1" --wait
+    done_quietly "The key holders approved both images. The hosts booted them and registered."
     detail "$(tccpctl host status n1)"
 
     step "Booting the same VM on the closed node"
     closed_cmdline=${closed_cmdline:-user-cmdline} closed_customer >>"$run/guide.log" 2>&1
-    perimeter_step closed_launch web --user-data "$dev/user-data"
+    perimeter_step closed_launch web --user-data "$perimeter/user-data"
     closed_eventually closed_guest_shows web "$story_secret"
     carol vm proof get web >"$run/proof" 2>&1
     closed_proof_says_yes web
-    done_step "The VM runs, and only its owner sees its password. Its proof says:
-   \"$(sed -n 's/^HOST PROFILE */host profile: /p' "$run/proof")\""
+    done_step "The same VM runs there. Its owner verified a proof that only closed hosts get its key."
     detail "$(cat "$run/proof")"
 }
 
@@ -74,11 +167,9 @@ story_pause()
 {
     cat <<END
 
-The hosts tc1 and n1 keep running. To try them, open a second terminal:
-    ${SUDO_UID:+sudo }nsenter --target $$ --net --mount bash
-    . ${perimeter@Q}/settings
-    tccpctl host status n1
-    tccpctl vm log web --identity carol.key
+The demo has paused. To look at the hosts tc1 and n1, open a second terminal:
+    $(shown "$perimeter/operator") tccpctl host status n1
+    $(shown "$perimeter/operator") tccpctl vm log web --identity $(shown "$perimeter/desk/carol.key")
 Press Enter to continue.
 END
     read -r || true
@@ -88,39 +179,98 @@ story_cheat()
 {
     local version slot
 
-    chapter "Try to get in" <<END
-The operator owns the machine and its Secure Boot key, and so can boot an
-image that has grep in it.
-END
-    step "Adding grep to the node's image, and booting that"
+    heading "The operator adds grep to that image, and boots it."
+    step "Building, signing and booting that image"
     # The node may have been updated during the pause, and grep is to be the only difference.
     version=$(closed_status n1 .version)
     slot=$(closed_status n1 .slot)
     closed_cut n1
+    closed_unplant n1 approved.efi "$slot"
     perimeter_step closed_build spy --version "$version" --add /usr/bin/grep=/usr/bin/grep node
     closed_plant n1 spy/node.efi "$slot"
     closed_on n1
     closed_await n1 'diagnosis code=boot-refused'
     [ "$(closed_status n1 .volume_mounted)" = false ]
-    done_step "The node was refused, and got neither the VM's key nor that of its own disk:
-$(closed_status n1 .text | fold -sw 76 | sed 's/^/   /')"
+    done_step "Its TPM reported the change, so the host was refused.
+   It got neither the VM's key nor the key of its own disk."
+    detail "$(closed_status n1 .text)"
+
+    heading "The operator puts the approved image back."
+    step "Booting the approved image"
+    closed_cut n1
+    closed_plant n1 approved.efi "$slot"
+    closed_on n1
+    perimeter_step closed_works tc1 n1
+    # This guest would take the processor from the user's VMs.
+    perimeter_step carol vm stop web --if-needed --force --yes --wait --timeout "${closed_patience_s}s"
+    perimeter_step carol vm delete web --yes
+    done_step "The host was accepted again, and is ready for your VMs."
+}
+
+# Lets the user act as the operator and as a customer without root.
+story_hand_over()
+{
+    ln -sf "$top/demo/operator" "$perimeter/operator"
+    give_to_user -R -h "$perimeter"
+}
+
+# A context for each run leaves the user's default one free for a real cloud, and never meets that of an earlier run.
+story_context()
+{
+    printf 'demo-%s' "${TCCP_PERIMETER:6:6}"
+}
+
+story_customer_settings()
+{
+    # The plain demo's settings would take precedence over the context.
+    echo 'unset TCCP_ADDR TCCP_PERIMETER TCCP_IDENTITY TCCP_DEFAULTS'
+    printf 'export TCCP_CONTEXT=%s\n' "$(story_context)"
+    # shellcheck disable=SC2016  # for that shell
+    printf 'export no_proxy=%s,${no_proxy:-${NO_PROXY:-}}\n' "$closed_subnet.1"
+    path_settings "$perimeter"
+}
+
+story_next_steps()
+{
+    cat <<END
+
+The closed hosts keep running. Join their cloud as a customer:
+    . $(shown "$perimeter/customer")
+    tccpctl join $TCCP_ADDR $TCCP_PERIMETER
+That waits until the operator admits your key. Be the operator in a second terminal:
+    $(shown "$perimeter/operator") tccpctl user add you --role customer \\
+        --public-key ~/.config/tccp/$(story_context)-*.key.pub
+Then, in the first terminal:
+    tccpctl vm launch debian-12 --name web
+    tccpctl vm ssh web
+    tccp-web --open
+
+END
+    if [ "$closed_accelerator" = tcg ]; then
+        cat <<END
+The hosts' processors are emulated, without KVM. After Debian's download, expect the launch to take
+a few minutes, and the VM's boot about three more.
+END
+    fi
+    cat <<END
+These hosts are VMs, so give them no real secrets. Root on your computer could read their memory,
+as somebody with a probe on a real server's memory bus could, and their TPMs are software.
+docs/operate/closed-hosts.md shows how to set up real ones.
+When you are done, run ./quickstart stop.
+END
 }
 
 story_host()
 {
-    story_user_data >"$dev/user-data"
+    story_user_data >"$dev/host/user-data"
     story_ordinary
     story_closed
-    [ -z "$pause" ] || story_pause
+    if [ -n "$pause" ]; then
+        story_hand_over
+        story_pause
+    fi
     story_cheat
-    perimeter_end
-    cat <<END
-
-These hosts were emulated. Root on your computer could read the emulator's
-memory, as somebody with a probe on a real server's memory bus could. Their
-TPMs are software, so a VM with --require hardware-tpm would not run on them.
-
-The hosts are off again. Their consoles are in ${run#"$top"/}/.
-docs/operate/closed-hosts.md shows how to set up real ones.
-END
+    story_customer_settings >"$perimeter/customer"
+    story_hand_over
+    story_next_steps
 }

@@ -7,15 +7,20 @@
 
 # shellcheck source=tests/hosts/closed.bash
 . "$TOP_SRCDIR/tests/hosts/closed.bash"
+# shellcheck source=tests/hosts/demo.bash
+. "$TOP_SRCDIR/tests/hosts/demo.bash"
 
 setup_file() {
     # With the tests' kernel options, a nested guest boots in less than half the time.
-    export TCCP_DEV TCCP_BUILD=$programs closed_cmdline=cmdline
+    export TCCP_DEV TCCP_BUILD=$programs TCCP_ACCELERATOR=kvm closed_cmdline=cmdline closed_node_memory=768M
     TCCP_DEV=$(mktemp -d /tmp/tccp-quick-XXXXXX)
+    export demo_files=$TCCP_DEV
     perimeter=$TCCP_DEV/host run=$TCCP_DEV/host/run
     echo "$perimeter" >"$perimeter_place"
     [ "$(id -u)" = 0 ] || return 0
     outside "$TOP_SRCDIR/guest/build-guest" "$programs/guest/demo"
+    # The demo has to fall back to emulation, which also gives these tests the same hosts on every machine.
+    [ ! -e /dev/kvm ] || mount --bind /dev/null /dev/kvm
     mkfifo "$TCCP_DEV/keyboard"
     # shellcheck disable=SC2016  # for that shell
     run=$TCCP_DEV process_start demo sh -c '"$0" host --pause <>"$TCCP_DEV/keyboard"; echo "exit status $?"' \
@@ -71,12 +76,15 @@ waited_for_time() {
 
 @test "root reads a secret on an ordinary node, and the same VM gets the host profile on a closed one" {
     grep -E 'the password is [0-9a-f]{12}' "$TCCP_DEV/demo.log"
-    grep 'host profile: yes' "$TCCP_DEV/demo.log"
+    closed_proof_says_yes web
+}
+
+@test "the hosts are emulated if KVM does not work" {
+    grep '^KVM does not boot a closed host here' "$TCCP_DEV/demo.log"
 }
 
 @test "the commands that the paused demo prints work from outside its network" {
-    sed -n '/second terminal/,/^Press Enter/s/^    //p' "$TCCP_DEV/demo.log" >commands
-    run -0 outside env -i PATH=/usr/bin bash -e <commands
+    run -0 demo_type 'The demo has paused'
     [[ $output == *n1*'the password is '* ]]
     vm_stop web
 }
@@ -99,7 +107,6 @@ for line in $(seq 1000); do
     sleep 5 # The nested guest must leave its host some time.
 done
 END
-    tccpctl network add lan --range 198.51.100.10-198.51.100.20/24 --wait
     closed_launch vault --network lan --vtpm --user-data user-data
     closed_eventually closed_guest_shows vault 'tpm: starts 00000002'
     closed_proof_says_yes vault
@@ -261,12 +268,26 @@ END
     grep -x 'setting .*/cpu/online 0' settings
 }
 
-@test "a closed node with grep is refused, and the demo leaves nothing running" {
+@test "a closed node with grep is refused, as the README shows" {
     # The running node keeps the file that it has opened. The next boot has Secure Boot again.
     mv good.vars ../n1.vars
+    # Otherwise it would restart, and slow down its node.
+    carol vm stop vault --if-needed --force --yes
     echo >"$TCCP_DEV/keyboard"
+    demo_await '4. The operator puts'
+    grep 'this boot was refused.*PCR 4' "$perimeter/details.txt"
+    refute grep 'Secure \?Boot' "$perimeter/details.txt"
+    demo_matches_readme
+}
+
+@test "the demo ends with healthy hosts, which a customer joins by the printed commands" {
     demo_await 'exit status 0'
-    [[ $(<"$TCCP_DEV/demo.log") == *'was refused'*PCR* ]]
-    refute grep -aE 'diagnosis code=boot-refused .*Secure ?Boot' "$run/n1.log"
-    run -1 pgrep -f "$TCCP_DEV/host"
+    [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
+    demo_join
+    run -0 demo_as_customer <<<'tccpctl image list -o json && tccpctl network list -o name'
+    [ "$output" = $'[]\nlan' ]
+}
+
+@test "status lists the hosts, and stop leaves no process, interface or route behind" {
+    demo_stops_cleanly
 }

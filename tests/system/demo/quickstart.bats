@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# ./quickstart does what it says, and `stop` leaves nothing behind. A customer follows the README's example there,
-# with a Debian cloud image. With TCCP_CHECK_LEVEL=all that is the README's very image and size, and the customer does
-# more. With TCCP_QEMU_10=yes the nodes run QEMU 10.
+# ./quickstart does what it says, and `stop` leaves nothing behind. A customer types the commands that it prints, with a
+# Debian cloud image from a mirror. With TCCP_CHECK_LEVEL=all that is a complete image, and the customer does more.
+# With TCCP_QEMU_10=yes the nodes run QEMU 10.
 # The tests of this file build on each other: they use the one perimeter that an early test starts.
 # network: its own
 
@@ -10,6 +10,8 @@ bats_require_minimum_version 1.5.0
 . "$TOP_SRCDIR/tests/system/support.bash"
 # shellcheck source=tests/guest/qemu-10.sh
 . "$TOP_SRCDIR/tests/guest/qemu-10.sh"
+# shellcheck source=tests/guest/mirror.sh
+. "$TOP_SRCDIR/tests/guest/mirror.sh"
 
 setup_file() {
     TCCP_DEV=$(mktemp -d /tmp/tccp-quick-XXXXXX)/dev
@@ -53,18 +55,6 @@ status_is() {
     tccpctl status -o json | jq -e "$1"
 }
 
-# The commands on standard input are typed at the top of the source tree, where their --out must not exist yet.
-outputs_are_free() {
-    local path
-
-    while read -r _ path; do
-        case $path in
-        dev/* | tccp-dev/*) [ ! -e "$TCCP_DEV/${path#*/}" ] ;;
-        *) [ ! -e "$TOP_SRCDIR/$path" ] ;;
-        esac
-    done < <(grep -o -e '--out [^ ]*')
-}
-
 @test "nothing runs before it was started" {
     run "$TOP_SRCDIR/quickstart" status
     [ "$status" = 1 ]
@@ -95,8 +85,7 @@ outputs_are_free() {
         grep -q "^ok An image that was changed after the customer signed it did not start" <<<"$output"
         grep -q "The node reported: .*image-digest" "$details"
     fi
-    outputs_are_free <<<"$output"
-    outputs_are_free <"$TOP_SRCDIR/README.md"
+    echo "$output" >"$TCCP_DEV/../story"
     curl --silent --fail --noproxy '*' "$(sed -n 's/.*Its status page is at //p' <<<"$output")" | grep '>tc3<'
     # The story fits a terminal, and leaves the terms of the field to the details.
     story=$(grep -E '^(ok |[0-9]\. |   )' <<<"$output")
@@ -179,7 +168,7 @@ has_no_vm() {
     cd "$BATS_TEST_TMPDIR"
     tccpctl image seal "$guest/disk.raw" --out small --kernel "$guest/kernel" --initrd "$guest/initrd" \
         --append "$(cat "$guest/cmdline")" --memory 96M --vcpu 1
-    tccpctl vm launch small --name small --wait
+    tccpctl vm launch small --name small --no-network --no-ssh-key
     [ "$(tccpctl image list -o json | jq -c '[.[].complete]')" = '[true]' ]
     # On QEMU 10 this also shows that the tests' kernel options suit a CPU with FSRM.
     wait_until 300 console_shows small 'guest: ready'
@@ -194,7 +183,9 @@ as_customer() {
     [ "$(id -u)" = 0 ] || skip "the launcher needs root"
     [ "${TCCP_CHECK_LEVEL:-}" != fast ] || skip "building and booting this image takes minutes: ./check"
     mkdir -p "${TCCP_DEV%/dev}/home"
-    cd "${TCCP_DEV%/dev}/home" || return
+    export HOME=${TCCP_DEV%/dev}/home TCCP_IMAGE_MIRROR=${TCCP_DEV%/dev}/mirror
+    unset XDG_CONFIG_HOME XDG_STATE_HOME XDG_CACHE_HOME
+    cd || return
     # shellcheck disable=SC1091  # made by quickstart
     . "$TCCP_DEV/customer"
 }
@@ -203,9 +194,10 @@ only_with_all() {
     [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "$1: ./check --all"
 }
 
-# ssh takes its files from the user's own home, whatever $HOME says. Its default key exchange is slow in an emulator.
+# ssh reads its configuration from the user's own home, whatever $HOME says.
+# Its default key exchange is slow in an emulator.
 in_web() {
-    tccpctl vm ssh debian@web -i id_ed25519 -F none -- -o BatchMode=yes -o KexAlgorithms=curve25519-sha256 "$@"
+    tccpctl vm ssh web -F none -- -o BatchMode=yes -o KexAlgorithms=curve25519-sha256 "$@"
 }
 
 boot_id_is_not() {
@@ -214,32 +206,32 @@ boot_id_is_not() {
     now=$(in_web cat /proc/sys/kernel/random/boot_id) && [ "$now" != "$1" ]
 }
 
-@test "a customer seals Debian's cloud image, launches it and logs in, without a question about its host key" {
-    local build=$TOP_SRCDIR/guest/build-cloud-image images=$TOP_BUILDDIR/tests/guest/cloud disk size
+@test "a customer launches Debian's cloud image and logs in, by the three commands that the demo prints" {
+    local build=$TOP_SRCDIR/guest/build-cloud-image images=$TOP_BUILDDIR/tests/guest/cloud disk commands
 
     as_customer
     if [ "${TCCP_CHECK_LEVEL:-}" = all ]; then
         disk=$("$build" "$images")
-        size=(--vcpu 2 --memory 2G)
     else
         disk=$("$build" --for-tests "$images" small)
-        size=(--vcpu 1 --memory 256M)
     fi
-    ssh-keygen -q -t ed25519 -N '' -f id_ed25519
+    mirror_make "$TCCP_IMAGE_MIRROR" "$disk"
+    mapfile -t commands < <(grep -A 3 '^Or be a customer' ../story | sed '1d; s/^ *//')
+    [ "${commands[*]:1}" = 'tccpctl vm launch debian-12 --name web tccpctl vm ssh web' ]
     # As an editor of Windows saves it.
     printf '\xef\xbb\xbf#cloud-config\r\nwrite_files: [{path: /etc/mark, content: %s}]\r\n' $MARK >web.yaml
-    tccpctl image seal "$disk" --out web "${size[@]}"
-    tccpctl vm launch web --name web --network lan --ssh-key id_ed25519.pub --user-data web.yaml --may-migrate --wait
-    # Its sshd listens a moment before the guest lets users in.
-    wait_until 900 in_web true || { tccpctl vm log web --tail 40; false; }
-    run -0 --separate-stderr in_web 'hostname; systemctl is-active tccp-clock; cat /etc/mark'
-    [ "$output" = $'web\nactive\n'"$MARK" ]
+    # The user data is the only addition. Later tests follow its mark.
+    env -i -C .. PATH=/usr/bin "HOME=$HOME" "TCCP_IMAGE_MIRROR=$TCCP_IMAGE_MIRROR" \
+        bash -ec "${commands[0]}; ${commands[1]} --user-data ~/web.yaml; ${commands[2]}" <<<'touch typed-here' ||
+        { tccpctl vm log web --tail 40; false; }
+    run -0 --separate-stderr in_web 'ls typed-here; hostname; systemctl is-active tccp-clock; cat /etc/mark'
+    [ "$output" = $'typed-here\nweb\nactive\n'"$MARK" ]
     [ -z "$stderr" ]
     run -7 in_web exit 7
     tccpctl vm log web | grep -q 'Linux version'
 }
 
-@test "the README's image has no option that turns off a defense of the kernel" {
+@test "the complete image has no option that turns off a defense of the kernel" {
     as_customer
     only_with_all "that image boots more slowly"
     run -0 in_web cat /proc/cmdline
@@ -267,12 +259,13 @@ boot_id_is_not() {
 }
 
 @test "plain ssh, scp, rsync and Ansible reach the VM, and refuse another host key" {
-    local ansible=(env LC_ALL=C.UTF-8 ANSIBLE_HOST_KEY_CHECKING=False ansible -i inventory.yml --private-key id_ed25519)
+    local ansible=(env LC_ALL=C.UTF-8 ANSIBLE_HOST_KEY_CHECKING=False ansible -i inventory.yml
+        --private-key .ssh/id_ed25519)
 
     as_customer
     only_with_all "the small image has no rsync"
     tccpctl vm ssh-config >tccp.conf
-    printf 'Include %s/tccp.conf\nStrictHostKeyChecking no\nIdentityFile %s/id_ed25519\n' "$PWD" "$PWD" >ssh.conf
+    printf 'Include %s/tccp.conf\nStrictHostKeyChecking no\nIdentityFile %s/.ssh/id_ed25519\n' ~ ~ >ssh.conf
     mkdir site
     echo hello >site/index.html
     rsync -a -e 'ssh -F ssh.conf' site/ debian@web.tccp:site/
@@ -336,7 +329,7 @@ boot_id_is_not() {
     tccpctl vm export web backup
     tccpctl vm import backup --name web2
     # Only under its own host key, and at its own address.
-    wait_until 900 tccpctl vm ssh debian@web2 -i id_ed25519 -F none -- -o BatchMode=yes \
+    wait_until 900 tccpctl vm ssh debian@web2 -F none -- -o BatchMode=yes \
         '[ "$(hostname) $(cat written)" = "web2 kept" ] && test ! -e /etc/mark'
     tccpctl vm stop web2 --force --wait
     run -1 grep -rlaF $MARK backup
@@ -347,7 +340,7 @@ boot_id_is_not() {
     tccpctl vm stop web --grace 10m --wait
     [ "$(tccpctl vm get web -o json | jq -r .detail)" = "stopped as asked" ]
     tccpctl vm get web | grep -q '| .*Power down'
-    run -1 grep -rlaF $MARK "$TCCP_DEV" web
+    run -1 grep -rlaF $MARK "$TCCP_DEV" .local
 }
 
 @test "the stopped VM is exported and imported, and both VMs load their kernel from their disks" {
