@@ -6,6 +6,7 @@
 #include "lib/base/character.h"
 #include "lib/base/secret.h"
 #include "lib/base/secret_shape.h"
+#include "lib/client/library/disk_source.h"
 
 #include <signal.h>
 #include <string.h>
@@ -199,8 +200,10 @@ static enum exit_code word_read(struct cli *cli, struct words *words, const char
 {
     const char *takes = cli->command ? cli->command->arguments : NULL;
     const bool is_for_guest = takes && strstr(takes, "COMMAND") && cli->argument_count > 0;
+    /* A link for a download often has a query. */
+    const bool is_download = takes && strcmp(takes, "IMAGE") == 0 && disk_source_is_url(word);
 
-    if (!is_for_guest && !may_hold_secret(takes)) {
+    if (!is_for_guest && !is_download && !may_hold_secret(takes)) {
         CLI_TRY(client_refuse_secret(&cli->client, "an argument", word));
     }
     if (cli->command) {

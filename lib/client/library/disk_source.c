@@ -54,7 +54,7 @@ static bool has_scheme(const char *word, const char *scheme)
     return strncasecmp(word, scheme, strlen(scheme)) == 0;
 }
 
-static bool is_url(const char *word)
+bool disk_source_is_url(const char *word)
 {
     return has_scheme(word, "https://") || has_scheme(word, "http://");
 }
@@ -71,7 +71,7 @@ bool disk_source_is_named(const char *word)
     if (stat(without_file_scheme(word), &about) == 0) {
         return !S_ISDIR(about.st_mode);
     }
-    return published_find(word) || is_url(word);
+    return published_find(word) || disk_source_is_url(word);
 }
 
 void disk_source_free(struct disk_source *source)
@@ -104,6 +104,7 @@ enum exit_code disk_source_open(const struct client_context *client,
 {
     const char *word = without_file_scheme(request->word);
     char path[PATH_MAX];
+    bool has_name;
 
     source->ca_path = request->ca_path;
     if (request->checksum &&
@@ -115,15 +116,19 @@ enum exit_code disk_source_open(const struct client_context *client,
     if (source->published) {
         return published_locate(client, request->mirror, source);
     }
-    if (is_url(word) && !request->checksum) {
+    if (disk_source_is_url(word) && !request->checksum) {
         return client_fail(client, EXIT_USAGE,
                            "add --checksum sha256:HEX or sha512:HEX, as its publisher gives it",
                            "an image from a URL needs its checksum");
     }
     CLIENT_TRY(path_extend(client, word, "", source->location));
-    (void)snprintf(path, sizeof path, "%.*s", (int)strcspn(word, is_url(word) ? "?#" : ""), word);
+    (void)snprintf(path, sizeof path, "%.*s",
+                   (int)strcspn(word, disk_source_is_url(word) ? "?#" : ""), word);
+    /* In a URL without a path, the last part is the server with its login. */
+    has_name =
+        *basename(path) && (!disk_source_is_url(word) || strchr(strstr(path, "//") + 2, '/'));
     (void)snprintf(source->title, sizeof source->title, "%.*s", NAME_MAX,
-                   *basename(path) ? basename(path) : "the image");
+                   has_name ? basename(path) : "the image");
     return EXIT_DONE;
 }
 
@@ -164,7 +169,7 @@ static enum exit_code list_load(const struct client_context *client,
     char location[PATH_MAX];
 
     path_beside(source->location, source->published->list, sizeof location, location);
-    if (is_url(location)) {
+    if (disk_source_is_url(location)) {
         CLIENT_TRY(download(client, location,
                             (struct web_file){.url = location,
                                               .ca_path = source->ca_path,
@@ -264,7 +269,7 @@ enum exit_code disk_source_fetch(const struct client_context *client, const char
     if (source->is_checked) {
         return EXIT_DONE;
     }
-    if (!is_url(source->location)) {
+    if (!disk_source_is_url(source->location)) {
         source->fd = open(source->location, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
         return source->fd < 0 ? client_fail_errno(client, "open", source->location)
                               : content_check(client, source);
@@ -284,7 +289,7 @@ enum exit_code disk_source_fetch(const struct client_context *client, const char
 
 enum exit_code disk_source_identify(const struct client_context *client, struct disk_source *source)
 {
-    if (!source->published && !is_url(source->location)) {
+    if (!source->published && !disk_source_is_url(source->location)) {
         return disk_source_fetch(client, NULL, source);
     }
     return source->checksum.size > 0 ? EXIT_DONE : checksum_look_up(client, source);

@@ -18,6 +18,7 @@
 struct phrase published_images_show(void);
 /* Whether the word names such a disk. A directory never does, because it holds a sealed image. */
 bool disk_source_is_named(const char *word);
+bool disk_source_is_url(const char *word);
 
 struct disk_source_request {
     const char *word;

@@ -266,6 +266,7 @@ admit_when_asked() {
     [ -f debian-13/own.proof ]
     run -64 tccpctl vm launch debian-13 --name x --firmware uefi
     # Without its disk, the VM could only be ephemeral.
+    cp -a debian-13 own-image
     find debian-13 -size +100k -delete
     run -1 tccpctl vm launch debian-13 --name x --location /nowhere
     [[ $output == *"cannot create a persistent disk"* ]]
@@ -284,6 +285,43 @@ admit_when_asked() {
     [ "$(tccpctl vm policy show moved -o json | jq .may_migrate)" = false ]
     run -0 launch store/objects/mirror/own.raw --name shared --allow-ordinary-hosts --dry-run
     [[ $output == *"on both closed and ordinary hosts"* ]]
+}
+
+# flaky_download FILE MODE: launches it from a server that breaks its first answer off.
+flaky_download() {
+    local port
+
+    port=$(free_ports 1)
+    process_start flaky python3 "$TOP_SRCDIR/tests/system/client/flaky_server.py" "$port" "$1" "$2"
+    wait_until 30 grep -q listening "$run/flaky.log"
+    launch "http://127.0.0.1:$port/$1?token" --name x --checksum "$(sha512sum <"$1" | cut -c -128)" --dry-run
+    grep '^request from' "$run/flaky.log" >requests
+    process_end flaky
+    rm "$run/flaky.log"
+}
+
+@test "a broken download is resumed, or repeated if the server knows no ranges" {
+    disk_make resumed.raw
+    flaky_download resumed.raw ranges
+    [ "$(cat requests)" = $'request from 0\nrequest from 524288' ]
+    disk_make repeated.raw
+    flaky_download repeated.raw whole
+    [ "$(wc -l <requests)" = 3 ]
+}
+
+@test "a copy keeps the default user, and an export is complete unless that is waived" {
+    local image users=$home/.local/state/tccp/default-users
+
+    image=$(image_of own)
+    echo alma >"$users/$image"
+    tccpctl vm copy own twin --image own-image --out twin
+    [ "$(tccpctl vm ssh twin -G | grep '^user ')" = 'user alma' ]
+    tccpctl vm snapshot create twin early
+    tccpctl vm disk add twin late 1M
+    run -1 tccpctl vm export twin partial --snapshot early
+    [[ $output == *"would lack the data disk late"* ]]
+    run -0 tccpctl vm export twin partial --snapshot early --allow-incomplete
+    [[ $output == *"NOT in the backup"* ]]
 }
 
 @test "with several networks the launch asks for one, before it downloads anything" {
