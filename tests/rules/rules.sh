@@ -576,6 +576,23 @@ rule_markdown_fits_120_columns()
         LC_ALL=C.UTF-8 xargs -r grep -HnE '^.{121}' | cut -d: -f1,2 | sed 's/$/: longer than 120 columns/')
 }
 
+# The manual describes the current release. A phrase may be wrapped, so each page is searched as one line.
+rule_only_two_pages_speak_of_earlier_releases()
+{
+    local page phrases=(
+        '(releases?|before|of|from|with|since|by) 0\.[1-9](\.0)?(?!\.?\d| ?%| (ms|µs|s|to)\b)'
+        '0\.[1-9] or (later|earlier)'
+        '(older|earlier) (release|node|client|agent|launcher|member|leader|coordinator|program|(VM )?format|`tccpctl)'
+        'old release|released (program|client|node|member)|level \d|VM format (version )?\d|format \d or'
+    )
+
+    texts | grep -E '^docs/(.*\.md|man/.*)$|(^|/)README\.md$' |
+        grep -vE '^(docs/reference/compatibility\.md|docs/libraft/|tests/)' | while read -r page; do
+        tr -s ' \n' ' ' <"$top/$page" | grep -oiP "\\b($(IFS='|' && echo "${phrases[*]}"))" |
+            sed "s|.*|$page: \"&\" belongs in docs/reference/compatibility.md or CHANGELOG.md|"
+    done
+}
+
 # Each key in the parser's table is an item of manifest(5), under the heading of its section.
 rule_manifest_page_names_every_key()
 {

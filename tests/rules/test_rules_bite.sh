@@ -28,6 +28,8 @@ tree_make()
     printf '#!/bin/sh\nexit 0\n' >"$top/tests/test_listed.sh"
     put tests/good.bash 'both() {\n    [ -e c ] && return\n    [ -e a ] || return\n    [ -e b ] && ! [ -e d ]\n}\n'
     put docs/full.md "$(printf '─%.0s' {1..120})\n"
+    put docs/reference/compatibility.md 'Older nodes of 0.3 stay at level 7.\n'
+    put docs/figures.md 'A pause of 0.3 ms, with 0.8% more space, on libraft 0.22.1 from 0.0.0.0.\n'
     put lib/perimeter/manifest_keys.c 'static const struct key keys[] = {\n    {SECTION_NODE, "ek", 0},\n};\n'
     put docs/man/manifest.5 '.Ss node NAME\n.It Cm ek\n'
     export TCCP_CPPFLAGS="-I$top"
@@ -236,6 +238,13 @@ put tests/test_forgotten.c 'int x;\n'
 bites every_test_runs a_test_that_nobody_runs_is_found 'tests/test_forgotten: in no TESTS'
 put bad.sh '#!/bin/sh\nfor i in $(ls *.txt); do [ $i == x ]; done\nread unused <x\n'
 bites scripts_pass_shellcheck scripts_are_checked 'bad.sh:'
+
+put docs/guide/bad.md 'Nodes before\n  0.3 lack it.\n'
+bites only_two_pages_speak_of_earlier_releases a_wrapped_release_number_is_found 'bad.md: "before 0.3"'
+put docs/man/bad.8 'Older clients refuse it.\n'
+bites only_two_pages_speak_of_earlier_releases a_man_page_names_no_older_program 'bad.8: "Older client"'
+put lib/README.md 'It needs command level 8.\n'
+bites only_two_pages_speak_of_earlier_releases a_readme_names_no_command_level 'README.md: "level 8"'
 
 put tests/bad.bats '@test "x" {\n    [ -e a ] && [ -e b ]\n    true\n}\n'
 bites no_assertion_is_ignored the_first_of_two_assertions_counts 'tests/bad.bats:2: a failure before &&'
