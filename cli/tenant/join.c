@@ -19,6 +19,7 @@
 #include "lib/transport/address.h"
 #include "lib/transport/timer.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,6 +162,15 @@ static enum exit_code coordinator_verify(struct join *join)
                                  : "check the address and your connection, or ask the operator");
 }
 
+/* It would be replaced. A certificate holds its perimeter's id as plain bytes. */
+static bool certificate_is_foreign(const struct join *join, const char *path)
+{
+    OWN(bytes) struct bytes der = {0};
+
+    return file_read_at(AT_FDCWD, path, CERTIFICATE_SIZE_MAX, &der) == STATUS_OK && der.size > 0 &&
+           !memmem(der.data, der.size, join->context.perimeter_id.bytes, SHA256_SIZE);
+}
+
 static enum exit_code key_get(struct join *join)
 {
     const struct cli *cli = join->cli;
@@ -175,6 +185,11 @@ static enum exit_code key_get(struct join *join)
                       "pass another --name for a new key, or --identity with this one if it "
                       "belongs to this cloud",
                       "the key %s is in use already", path);
+    }
+    if (!join->context.exists && certificate_is_foreign(join, certificate)) {
+        return report(cli, EXIT_FAILED,
+                      "copy the key to another file and name that, or leave out --identity",
+                      "%s has the certificate of another cloud beside it", path);
     }
     if (file_exists(path) || join->context.exists) {
         settings.identity = path;
@@ -319,6 +334,14 @@ static enum exit_code result_show(const struct join *join)
     OWN(value) struct value *object = value_object();
 
     overrides_warn(cli);
+    if (!join->context.is_draft) {
+        note(cli, "%s existed already, and keeps its addresses and settings.", join->context.path);
+    }
+    if (!join->context.is_draft && !setting_has_join_defaults(cli)) {
+        client_alert(&cli->client, "no-join-defaults",
+                     "add the line `defaults = \"" JOIN_DEFAULTS "\"` to it, or else give each "
+                     "launch --network and --ssh-key");
+    }
     if (!is_for_people(cli)) {
         value_set_string(object, "name", is_admitted ? join->certificate.subject : join->name);
         value_set_bool(object, "admitted", is_admitted);

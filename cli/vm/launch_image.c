@@ -40,10 +40,15 @@ static enum exit_code sealed_open(const struct cli *cli, const char *directory,
 /* The publisher may have replaced the image since, so the record leads to the right one. */
 static enum exit_code recorded_open(const struct cli *cli, struct launch_image *image)
 {
-    char directory[PATH_MAX];
+    const char *name = option_value(cli, "name");
+    char record[PATH_MAX], directory[PATH_MAX];
 
-    CLI_TRY(image_library_find_launch(&cli->client, &image->seal.perimeter_id, image->seal.signer,
-                                      option_value(cli, "name"), directory));
+    if (!image_library_find_launch(&cli->client, &image->seal.perimeter_id, image->seal.signer,
+                                   name, record)) {
+        return report(cli, EXIT_NOT_FOUND, "leave out --again",
+                      "this machine has no record of a launch of %s", name);
+    }
+    path_beside(record, ".", sizeof directory, directory);
     return launch_source_open(&cli->client, directory, &image->source);
 }
 
@@ -86,7 +91,8 @@ static enum exit_code library_get(const struct cli *cli, struct launch_image *im
 {
     OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
 
-    return image_library_get(&cli->client, &image->disk, image->seal, ret_directory);
+    return image_library_get(&cli->client, &image->disk, image->seal,
+                             option_is_set(cli, "allow-ordinary-hosts"), ret_directory);
 }
 
 enum exit_code launch_image_seal(const struct cli *cli, struct client_session *session,

@@ -6,6 +6,8 @@
 #include "cli/common/settings.h"
 #include "cli/vm/vm_commands.h"
 
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_folder.h"
 #include "lib/client/library/image_library.h"
@@ -166,18 +168,24 @@ static enum exit_code proof_get(const struct cli *cli, const char *word)
 /* A VM's name stands for the proof that `vm launch` has kept in the state directory. */
 static enum exit_code proof_locate(const struct cli *cli, const char *word, char ret_file[PATH_MAX])
 {
-    const struct private_key *identity;
+    OWN(launch_record) struct launch_record record = {.name = ""};
     struct digest perimeter_id;
-    char directory[PATH_MAX];
 
     if (proof_path_is_valid(word) || !typed_is_valid(TYPED_NAME, word, NULL) || file_exists(word)) {
         return path_extend(&cli->client, word, "", ret_file);
     }
     CLI_TRY(setting_perimeter_id(cli, &perimeter_id));
-    CLI_TRY(cli_identity_key(cli, &identity));
-    CLI_TRY(image_library_find_launch(&cli->client, &perimeter_id, identity, word, directory));
-    return path_in(&cli->client, directory, phrase_of("%s" LAUNCH_PROOF_SUFFIX, word).text,
-                   ret_file);
+    if (!image_library_find_launch(&cli->client, &perimeter_id, NULL, word, ret_file)) {
+        return report(
+            cli, EXIT_NOT_FOUND,
+            phrase_of("name its file %s.proof, or run `tccpctl vm proof get %s`", word, word).text,
+            "the state directory has no proof of %s", word);
+    }
+    CLI_TRY(launch_record_load(&cli->client, ret_file, &record));
+    /* Offline, nothing shows whether another VM has the name by now. */
+    note(cli, "this is the VM %s, which was launched from here as %s at %s",
+         hex_short(digest_view(&record.vm)).text, word, time_show(record.sealed_at_s).text);
+    return EXIT_DONE;
 }
 
 static enum exit_code verify_one(const struct cli *cli, const char *word, struct value *list)

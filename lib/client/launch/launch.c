@@ -8,6 +8,7 @@
 #include "lib/client/launch/launch_hosts.h"
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/launch/launch_seal.h"
+#include "lib/client/library/image_library.h"
 #include "lib/client/vm/vm_wait.h"
 
 #include <stdio.h>
@@ -90,12 +91,21 @@ static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
     if (launch->request->is_repeat) {
         return EXIT_DONE;
     }
+    if (!image_library_find_launch(launch->client, &launch->bundle->root.id,
+                                   session_identity(launch->session)->key,
+                                   launch->spec.settings.name, launch->former_record_path) ||
+        strcmp(launch->former_record_path, launch->record_path) == 0) {
+        launch->former_record_path[0] = '\0';
+    }
     CLIENT_TRY(launch_forgotten_check(launch));
     if (!is_dry_run && file_exists(launch->record_path)) {
-        CLIENT_TRY(launch_record_retire(launch));
+        CLIENT_TRY(launch_record_retire(launch, launch->record_path));
     }
     /* The name comes first, so that nobody waits for an upload in vain. */
     CLIENT_TRY(name_check(launch->session, launch->spec.settings.name));
+    if (!is_dry_run && *launch->former_record_path) {
+        CLIENT_TRY(launch_record_retire(launch, launch->former_record_path));
+    }
     if (!launch->request->location) {
         CLIENT_TRY(image_delivery_arrange(launch->session, &launch->source->image, &launch->spec,
                                           is_dry_run, launch->location));

@@ -23,7 +23,7 @@ static enum exit_code refuse_copy(const struct launch_job *launch, const struct 
 }
 
 /* The launch record is the only sign of a VM whose node has not come back. */
-static enum exit_code record_check(const struct launch_job *launch)
+static enum exit_code record_check(const struct launch_job *launch, const char *path)
 {
     const struct refusal refusal = refusal_make(
         REFUSAL_DISK_MAY_EXIST,
@@ -31,7 +31,7 @@ static enum exit_code record_check(const struct launch_job *launch)
     OWN(launch_record) struct launch_record record = {.name = ""};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    CLIENT_TRY(launch_record_load(launch->client, launch->record_path, &record));
+    CLIENT_TRY(launch_record_load(launch->client, path, &record));
     CLIENT_TRY(vms_ask_about(launch->session, hex_digest(&record.vm).text, false, &response));
     if (response->vms->n_vms > 0) {
         return EXIT_DONE;
@@ -39,7 +39,7 @@ static enum exit_code record_check(const struct launch_job *launch)
     return client_refuse_with(launch->client, what, &refusal,
                               phrase_of("try again when the node is back; if you do not need that "
                                         "VM's data, move %s away",
-                                        launch->record_path)
+                                        path)
                                   .text);
 }
 
@@ -89,7 +89,10 @@ enum exit_code launch_forgotten_check(const struct launch_job *launch)
         }
     }
     if (copies.is_incomplete && file_exists(launch->record_path)) {
-        CLIENT_TRY(record_check(launch));
+        CLIENT_TRY(record_check(launch, launch->record_path));
+    }
+    if (copies.is_incomplete && *launch->former_record_path) {
+        CLIENT_TRY(record_check(launch, launch->former_record_path));
     }
     return copies.is_incomplete && launch->request->is_declared && !launch->spec.is_ephemeral
                ? review_check(launch)

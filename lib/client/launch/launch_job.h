@@ -71,6 +71,9 @@ struct launch_job {
     struct secret key; /* K_VM */
     uint64_t audit_leaf, revision;
 
+    /* The record of an earlier VM of this name, from another image that the library holds. */
+    char former_record_path[IMAGE_PATH_SIZE];
+
     struct vm_spec spec;
     struct launch_request recorded; /* of a repeated launch; `spec` points into it */
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];

@@ -126,9 +126,8 @@ static enum exit_code file_retire(const struct client_context *client, const cha
     return EXIT_DONE;
 }
 
-enum exit_code launch_record_retire(const struct launch_job *launch)
+enum exit_code launch_record_retire(const struct launch_job *launch, const char *path)
 {
-    const char *path = launch->record_path;
     OWN(launch_record) struct launch_record record = {.name = ""};
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     bool is_gone;

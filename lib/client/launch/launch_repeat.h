@@ -12,6 +12,6 @@
 /* Replaces the job's specification by that of its record, apart from named unsigned settings. */
 enum exit_code launch_repeat_load(struct launch_job *launch);
 /* Renames the record and its proof to make room for a new launch. Fails unless its VM is gone. */
-enum exit_code launch_record_retire(const struct launch_job *launch);
+enum exit_code launch_record_retire(const struct launch_job *launch, const char *path);
 
 #endif

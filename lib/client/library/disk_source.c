@@ -112,7 +112,7 @@ enum exit_code disk_source_open(const struct client_context *client,
         return client_fail_usage(client, "--checksum takes sha256: and 64 hexadecimal digits, or "
                                          "sha512: and 128");
     }
-    source->published = published_find(request->word);
+    source->published = file_exists(word) ? NULL : published_find(word);
     if (source->published) {
         return published_locate(client, request->mirror, source);
     }
@@ -290,7 +290,13 @@ enum exit_code disk_source_fetch(const struct client_context *client, const char
 enum exit_code disk_source_identify(const struct client_context *client, struct disk_source *source)
 {
     if (!source->published && !disk_source_is_url(source->location)) {
-        return disk_source_fetch(client, NULL, source);
+        CLIENT_TRY(disk_source_fetch(client, NULL, source));
+        if (source->checksum.size == SHA256_SIZE) {
+            return EXIT_DONE;
+        }
+        /* A file must be recognized again, whichever checksum the user has given. */
+        source->checksum.size = 0;
+        return content_check(client, source);
     }
     return source->checksum.size > 0 ? EXIT_DONE : checksum_look_up(client, source);
 }

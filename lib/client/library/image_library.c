@@ -11,6 +11,7 @@
 #include <ctype.h>
 #include <glob.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 
@@ -56,17 +57,14 @@ static uint64_t newest_find(const char *directory, const char *pattern, char ret
     return (uint64_t)newest.tv_sec;
 }
 
-static enum exit_code library_locate(const struct client_context *client,
-                                     const struct digest *perimeter_id,
-                                     const struct private_key *identity, char ret_path[PATH_MAX])
+/* Without an identity, the result is a pattern for the directories of all. */
+static struct phrase owner_show(const struct digest *perimeter_id,
+                                const struct private_key *identity)
 {
-    const struct digest owner = sha256_two(digest_view(perimeter_id), private_key_spki(identity));
+    const struct digest key_id = identity ? sha256(private_key_spki(identity)) : *perimeter_id;
 
-    return client_state_path(
-               client, phrase_of("images/%s", hex_short(digest_view(&owner)).text).text, ret_path)
-               ? EXIT_DONE
-               : client_fail(client, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
-                             "there is no state directory in which to keep the sealed image");
+    return phrase_of("%s-%s", hex_short(digest_view(perimeter_id)).text,
+                     identity ? hex_short(digest_view(&key_id)).text : "*");
 }
 
 /* --- sealing --- */
@@ -123,7 +121,6 @@ static enum exit_code library_lock(const struct client_context *client, const ch
     char path[PATH_MAX];
 
     CLIENT_TRY(path_in(client, library, "lock", path));
-    folders_make(path);
     *ret_fd = fd_open_regular(AT_FDCWD, path, O_RDWR | O_CREAT);
     for (bool has_waited = false; *ret_fd < 0 || flock(*ret_fd, LOCK_EX | LOCK_NB) != 0;) {
         if (*ret_fd < 0 || errno != EWOULDBLOCK) {
@@ -149,17 +146,9 @@ static enum exit_code entry_seal(const struct client_context *client, const char
                                  struct disk_source *source, struct seal_request seal)
 {
     OWN(image_summary) struct image_summary summary = {0};
-    char other[PATH_MAX], path[32];
-    const struct entry_name name = entry_name_of(source, &seal);
+    char path[32];
 
     CLIENT_TRY(disk_source_fetch(client, library, source));
-    if (!source->published &&
-        entry_find(library, entry_show("*", !seal.needs_host_profile, "*", name.content), other)) {
-        client_alert(client, "disk-shared-with-ordinary-hosts",
-                     "%s is the source of VMs on both closed and ordinary hosts, and root on an "
-                     "ordinary host can read it",
-                     source->title);
-    }
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", source->fd);
     seal.disk = source->title;
     seal.disk_path = path;
@@ -167,6 +156,31 @@ static enum exit_code entry_seal(const struct client_context *client, const char
     seal.wraps_key = seal.finds_default_user = true;
     CLIENT_TRY(image_seal(client, &seal, &summary));
     client_note(client, "back up your identity first, and then %s", client->state_directory);
+    return EXIT_DONE;
+}
+
+/* A published image is no secret. The user's own disk may be one. */
+static enum exit_code exposure_check(const struct client_context *client, const char *library,
+                                     const struct disk_source *source,
+                                     const struct seal_request *seal, bool allows_ordinary_hosts)
+{
+    const struct phrase pattern =
+        entry_show("../*/*", !seal->needs_host_profile, "*", entry_name_of(source, seal).content);
+    char other[PATH_MAX];
+
+    if (source->published || !entry_find(library, pattern, other)) {
+        return EXIT_DONE;
+    }
+    if (!seal->needs_host_profile && !allows_ordinary_hosts) {
+        return client_fail(client, EXIT_USAGE,
+                           "pass --needs-host-profile, or --allow-ordinary-hosts if the operator "
+                           "may read it",
+                           "%s was sealed for closed hosts before", source->title);
+    }
+    client_alert(client, "disk-shared-with-ordinary-hosts",
+                 "%s is the source of VMs on both closed and ordinary hosts, and root on an "
+                 "ordinary host can read it",
+                 source->title);
     return EXIT_DONE;
 }
 
@@ -201,7 +215,8 @@ static enum exit_code source_identify(const struct client_context *client, const
 }
 
 enum exit_code image_library_get(const struct client_context *client, struct disk_source *source,
-                                 struct seal_request seal, char ret_directory[PATH_MAX])
+                                 struct seal_request seal, bool allows_ordinary_hosts,
+                                 char ret_directory[PATH_MAX])
 {
     OWN(fd) int lock = -1;
     struct entry_name name;
@@ -209,11 +224,18 @@ enum exit_code image_library_get(const struct client_context *client, struct dis
     char library[PATH_MAX];
 
     *ret_directory = '\0';
-    CLIENT_TRY(library_locate(client, &seal.perimeter_id, seal.signer, library));
+    if (!client_state_path(
+            client, phrase_of("images/%s", owner_show(&seal.perimeter_id, seal.signer).text).text,
+            library)) {
+        return client_fail(client, EXIT_FAILED, "set HOME or XDG_STATE_HOME",
+                           "there is no state directory in which to keep the sealed image");
+    }
+    folders_make(phrase_of("%s/", library).text);
     CLIENT_TRY(source_identify(client, library, source, &seal, ret_directory));
     if (*ret_directory) {
         return EXIT_DONE;
     }
+    CLIENT_TRY(exposure_check(client, library, source, &seal, allows_ordinary_hosts));
     name = entry_name_of(source, &seal);
     pattern = entry_show(name.title, seal.needs_host_profile, name.options, name.content);
     if (!entry_find(library, pattern, ret_directory)) {
@@ -233,22 +255,18 @@ enum exit_code image_library_get(const struct client_context *client, struct dis
 
 /* --- using --- */
 
-enum exit_code image_library_find_launch(const struct client_context *client,
-                                         const struct digest *perimeter_id,
-                                         const struct private_key *identity, const char *name,
-                                         char ret_directory[PATH_MAX])
+bool image_library_find_launch(const struct client_context *client,
+                               const struct digest *perimeter_id,
+                               const struct private_key *identity, const char *name,
+                               char ret_record[PATH_MAX])
 {
-    char library[PATH_MAX];
+    const struct phrase pattern =
+        phrase_of("%s/*/%s" LAUNCH_RECORD_SUFFIX, owner_show(perimeter_id, identity).text, name);
+    char images[PATH_MAX], found[PATH_MAX], directory[PATH_MAX];
 
-    CLIENT_TRY(library_locate(client, perimeter_id, identity, library));
-    if (!typed_is_valid(TYPED_NAME, name, NULL) ||
-        !newest_find(library, phrase_of("*/%s" LAUNCH_RECORD_SUFFIX, name).text, ret_directory)) {
-        return client_fail(
-            client, EXIT_NOT_FOUND,
-            "if its image is from `tccpctl image seal`, its files are in that directory",
-            "%s has no record of a launch of %s", library, name);
-    }
-    return EXIT_DONE;
+    return typed_is_valid(TYPED_NAME, name, NULL) && client_state_path(client, "images", images) &&
+           newest_find(images, pattern.text, found) && realpath(found, directory) &&
+           snprintf(ret_record, PATH_MAX, "%s/%s" LAUNCH_RECORD_SUFFIX, directory, name) < PATH_MAX;
 }
 
 enum exit_code image_library_share(const struct client_context *client,

@@ -1,14 +1,16 @@
 /*
  * The images that `vm launch` has sealed for the user, in the state directory:
  *
- *     images/OWNER/TITLE-KIND-CONTENT/    a sealed image (lib/client/image/image_folder.h)
+ *     images/PERIMETER-IDENTITY/TITLE-KIND-CONTENT/    a sealed image
+ * (lib/client/image/image_folder.h)
  *
- * OWNER is a hash of the perimeter and the identity. KIND is "closed" or "ordinary", followed by a
- * hash of the options for sealing. CONTENT is the beginning of the source's checksum.
+ * PERIMETER, IDENTITY and CONTENT are the beginnings of two ids and of the source's checksum. KIND
+ * is "closed" or "ordinary", followed by a hash of the options for sealing.
  *
  * Invariants:
  * - An image's key is on the disk only encrypted to the identity.
  * - VMs that may run on ordinary hosts never share a sealed image with VMs that may not.
+ * - A user's own disk that was sealed for closed hosts reaches ordinary ones only on request.
  * - One process at a time seals, so concurrent launches of one source share the result.
  * - A finished image is never removed, because its VMs need it for as long as they exist.
  */
@@ -20,13 +22,15 @@
 
 /* Finds the source's image, or seals it. `seal` has no disk and no output directory. */
 enum exit_code image_library_get(const struct client_context *client, struct disk_source *source,
-                                 struct seal_request seal, char ret_directory[PATH_MAX]);
+                                 struct seal_request seal, bool allows_ordinary_hosts,
+                                 char ret_directory[PATH_MAX]);
 
-/* Finds the image from which the identity has last launched a VM of this name. */
-enum exit_code image_library_find_launch(const struct client_context *client,
-                                         const struct digest *perimeter_id,
-                                         const struct private_key *identity, const char *name,
-                                         char ret_directory[PATH_MAX]);
+/* Finds the record of the last launch under this name. If `identity` is NULL, anybody's will do.
+ * It reports nothing, and returns false if there is none. */
+bool image_library_find_launch(const struct client_context *client,
+                               const struct digest *perimeter_id,
+                               const struct private_key *identity, const char *name,
+                               char ret_record[PATH_MAX]);
 
 /* Lets the new key open all images that the old one has sealed or inherited. It can be repeated. */
 enum exit_code image_library_share(const struct client_context *client,

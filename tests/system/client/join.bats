@@ -213,6 +213,10 @@ admit_when_asked() {
     [[ $output == *"--context NAME"* ]]
     run -0 tccpctl join "$address" "$id" --context second --no-wait
     [ -f "$home/.config/tccp/second-carol.key" ]
+    cp -p "$home/.config/tccp/carol.key" elsewhere.key
+    echo 'the certificate of another cloud' >elsewhere.key.crt
+    run -1 tccpctl join "$address" "$id" --context third --identity elsewhere.key
+    [[ $output == *"of another cloud"* ]]
     mv "$context" config.saved
     run -1 tccpctl join "$address" "$id"
     [[ $output == *"is in use already"* ]]
@@ -287,6 +291,24 @@ admit_when_asked() {
     [[ $output == *"on both closed and ordinary hosts"* ]]
 }
 
+@test "a disk that was sealed for closed hosts reaches no ordinary one by a forgotten option" {
+    local home="$perimeter/it's \"\${odd}\" [home]"
+
+    disk_make secret.raw
+    launch secret.raw --name secret --no-network --needs-host-profile --dry-run
+    cp secret.raw ubuntu-22.04
+    run -64 launch ubuntu-22.04 --name secret --no-network --checksum "$(sha512sum <secret.raw | cut -c -128)"
+    [[ $output == *"was sealed for closed hosts before"* ]]
+}
+
+@test "a name that is used again does not keep the proof of its earlier VM" {
+    tccpctl vm proof verify u5
+    tccpctl vm delete u5 --yes
+    tccpctl image seal idle.raw --out open --vcpu 1 --memory 32M
+    tccpctl vm launch open --name u5 --allow-ordinary-hosts
+    run -4 tccpctl vm proof verify u5
+}
+
 # flaky_download FILE MODE: launches it from a server that breaks its first answer off.
 flaky_download() {
     local port
@@ -355,4 +377,5 @@ flaky_download() {
     tccpctl image unseal "$image" --out plain --format raw --identity next.key \
         --signed-by "$home/.config/tccp/carol.key.pub"
     cmp plain/boot.raw first.raw
+    tccpctl vm proof verify u2 --identity next.key
 }
