@@ -411,7 +411,8 @@ const struct cli_command ete_commands[] = {
      "what is new, asks for confirmation, and lists the inventory.\n"
      "Whatever a manifest that you sign no longer allows is withdrawn, and stays refused until "
      "you give its ID as --restore.\n"
-     "If the perimeter is from release 0.4, use --adopt once, with your builds of the images that "
+     "If you have signed without an inventory, use --adopt once, with your builds of the images "
+     "that "
      "the manifest allows. On a site, `ete approve --adopt` does that.\n"
      "Example:\n"
      "  tccpctl ete inventory --key key-1.pem tpm-ca.pem tc1.boot tc2 tc3 n1.boot",
@@ -461,11 +462,9 @@ const struct cli_command ete_commands[] = {
      "with .closed added. An epoch that began without it cannot get it later.\n"
      "A closed founder's TPM must be certified by a manufacturer in the manifest. Your signature "
      "is locked, so that only this TPM can open it.\n"
-     "A closed epoch is renewed only if your latest manifest is in force. For members of 0.3, "
-     "--backup shows that.\n"
+     "A closed epoch is renewed only if your latest manifest is in force.\n"
      "After each new manifest, give a request from every other closed member as --confirmation. It "
-     "shows that withdrawn images can no longer open that member's seed. Members that were updated "
-     "from 0.3 confirm once the command level is 8.\n"
+     "shows that withdrawn images can no longer open that member's seed.\n"
      "A strict epoch is renewed only if all members have confirmed the last withdrawal, and all "
      "images pin the latest succession. --strict begins strict mode, at a founding or a renewal.\n"
      "With --from-backup, REQUEST is a backup from before a change of the key holders. You then "
@@ -476,7 +475,7 @@ const struct cli_command ete_commands[] = {
      ete_endorse_options, ete_endorse},
     {"ete", "verify", "REQUEST...", 1, MANIFEST_MEMBER_COUNT_MAX,
      "verify the TPMs of a running epoch's closed members",
-     "Use this command if the epoch was founded with release 0.3, or without your key. Give one "
+     "Use this command if the epoch was founded without a check of its TPMs by your key. Give one "
      "request from `cluster request` for each member in the manifest.\n"
      "The first run checks the TPMs' certificates, and writes a locked probe beside each request. "
      "The operator has the members open these with `cluster unlock`. The second run checks the "

@@ -264,7 +264,7 @@ const struct cli_command vm_policy_commands[] = {
      "option replaces one setting, and the others stay as they are. --policy replaces the whole "
      "policy.\n"
      "Only the first owner can change the name or the tokens. The need for the host profile "
-     "and --after cannot be changed. A changed VM does not run on nodes of earlier releases.\n"
+     "and --after cannot be changed.\n"
      "A NIC keeps its addresses if the VM stays on its network. After a change of networks, "
      "cloud-init sets the guest up again. That runs the user data again, so a VM with user data "
      "needs --yes.\n"
