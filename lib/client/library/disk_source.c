@@ -92,6 +92,9 @@ static enum exit_code published_locate(const struct client_context *client, cons
                            "the image mirror must be an https URL or an absolute path");
     }
     (void)snprintf(source->title, sizeof source->title, "%s", image->name);
+    /* Both publishers name the account after the distribution. */
+    (void)snprintf(source->user.name, sizeof source->user.name, "%.*s",
+                   (int)strcspn(image->name, "-"), image->name);
     return snprintf(source->location, sizeof source->location, "%.*s/%s/%s", length, site,
                     image->directory, image->file) < (int)sizeof source->location
                ? EXIT_DONE

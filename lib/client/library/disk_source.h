@@ -9,7 +9,7 @@
 #ifndef TCCP_CLIENT_DISK_SOURCE_H
 #define TCCP_CLIENT_DISK_SOURCE_H
 
-#include "lib/client/base/context.h"
+#include "lib/client/image/default_user.h"
 #include "lib/crypto/checksum.h"
 
 #include <time.h>
@@ -31,6 +31,7 @@ struct disk_source {
     char title[NAME_MAX + 1]; /* for people; it never has a URL's login or query */
     char location[PATH_MAX];  /* a URL or a path */
     const char *ca_path;
+    struct default_user user;                /* only of a published image */
     const struct published_image *published; /* NULL for a URL or a file */
     struct checksum checksum;                /* empty until it is known */
     bool is_checked;                         /* `fd` is open, and has that checksum. */

@@ -153,8 +153,10 @@ static enum exit_code entry_seal(const struct client_context *client, const char
     seal.disk = source->title;
     seal.disk_path = path;
     seal.disk_changed_at = &source->changed_at;
-    seal.wraps_key = seal.finds_default_user = true;
+    seal.wraps_key = true;
+    seal.finds_default_user = !source->published;
     CLIENT_TRY(image_seal(client, &seal, &summary));
+    default_user_store(client, &summary.image, source->user);
     client_note(client, "back up your identity first, and then %s", client->state_directory);
     return EXIT_DONE;
 }

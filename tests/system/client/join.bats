@@ -197,6 +197,10 @@ admit_when_asked() {
     [ "$(tccpctl vm ssh root@web -G | grep '^user ')" = 'user root' ]
     [ "$(tccpctl vm policy show web -o json | jq .may_migrate)" = true ]
     [ "$(perimeter_json .node vm get web)" = n1 ]
+    # Of a disk file, the user is read from its cloud-init.
+    tccpctl image seal "$disk" --out debian --vcpu 1 --memory 1G --no-kernel-profile -o json >sealed.json
+    [ "$(cat "$home/.local/state/tccp/default-users/$(jq -r .image sealed.json)")" = debian ]
+    rm -r debian
     # It has waited without --wait.
     tccpctl vm stop web --force
     vm_is web stopped
@@ -239,6 +243,7 @@ admit_when_asked() {
     launch ubuntu-24.04 --name u2
     wait $!
     [ "$(image_of u1)" = "$(image_of u2)" ]
+    [ "$(tccpctl vm ssh u1 -G | grep '^user ')" = 'user ubuntu' ]
     launch ubuntu-24.04 --name u3 --allow-ordinary-hosts
     [ "$(image_of u3)" != "$(image_of u1)" ]
     [ "$(image_count)" = $((count + 2)) ]
