@@ -412,8 +412,7 @@ const struct cli_command ete_commands[] = {
      "Whatever a manifest that you sign no longer allows is withdrawn, and stays refused until "
      "you give its ID as --restore.\n"
      "If you have signed without an inventory, use --adopt once, with your builds of the images "
-     "that "
-     "the manifest allows. On a site, `ete approve --adopt` does that.\n"
+     "that the manifest allows. On a site, `ete approve --adopt` does that.\n"
      "Example:\n"
      "  tccpctl ete inventory --key key-1.pem tpm-ca.pem tc1.boot tc2 tc3 n1.boot",
      ete_inventory_options, ete_inventory},
