@@ -84,7 +84,7 @@ void checksummer_free(struct checksummer *checksummer)
 
 enum status checksummer_new(size_t size, struct checksummer **ret_checksummer)
 {
-    OWN(checksummer) struct checksummer *checksummer = malloc(sizeof *checksummer);
+    struct checksummer *checksummer = malloc(sizeof *checksummer);
 
     if (!checksummer) {
         return STATUS_NO_MEMORY;
@@ -93,9 +93,10 @@ enum status checksummer_new(size_t size, struct checksummer **ret_checksummer)
     if (!checksummer->context ||
         EVP_DigestInit_ex(checksummer->context, size == SHA512_SIZE ? EVP_sha512() : EVP_sha256(),
                           NULL) != 1) {
+        checksummer_free(checksummer);
         return STATUS_CRYPTO;
     }
-    *ret_checksummer = TAKE(checksummer);
+    *ret_checksummer = checksummer;
     return STATUS_OK;
 }
 

@@ -292,14 +292,17 @@ enum exit_code disk_source_fetch(const struct client_context *client, const char
 
 enum exit_code disk_source_identify(const struct client_context *client, struct disk_source *source)
 {
-    if (!source->published && !disk_source_is_url(source->location)) {
-        CLIENT_TRY(disk_source_fetch(client, NULL, source));
-        if (source->checksum.size == SHA256_SIZE) {
-            return EXIT_DONE;
-        }
-        /* A file must be recognized again, whichever checksum the user has given. */
-        source->checksum.size = 0;
-        return content_check(client, source);
+    if (source->published) {
+        return source->checksum.size > 0 ? EXIT_DONE : checksum_look_up(client, source);
     }
-    return source->checksum.size > 0 ? EXIT_DONE : checksum_look_up(client, source);
+    if (disk_source_is_url(source->location)) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(disk_source_fetch(client, NULL, source));
+    if (source->checksum.size == SHA256_SIZE) {
+        return EXIT_DONE;
+    }
+    /* A file must be recognized again, whichever checksum the user has given. */
+    source->checksum.size = 0;
+    return content_check(client, source);
 }
