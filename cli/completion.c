@@ -13,6 +13,7 @@
 #include "cli/common/settings.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/library/disk_source.h"
 
 #include <dirent.h>
 #include <string.h>
@@ -104,6 +105,14 @@ static void contexts_offer(struct completion *completion)
         }
     }
     (void)closedir(directory);
+}
+
+/* The shell completes files only if nothing is offered, so a letter or two are left to it. */
+static void images_offer(struct completion *completion)
+{
+    for (size_t i = 0; strlen(completion->typed) > 2 && published_image_at(i); i++) {
+        offer(completion, "", view_string(published_image_at(i)), "published image");
+    }
 }
 
 /* --- the command line --- */
@@ -214,6 +223,8 @@ bool completion_answer(struct cli *cli, int count, char **words)
         names_offer(&completion, name_kind_of_option(completion.open_option));
     } else if (last[0] == '-') {
         options_offer(&completion);
+    } else if (command_is(cli->command, "vm", "launch")) {
+        images_offer(&completion);
     } else if (cli->command) {
         names_offer(&completion, name_kind_of_argument(cli->command, TAKE(cli->argument_count)));
     } else {

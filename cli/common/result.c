@@ -24,7 +24,8 @@ static const struct {
     {"perimeter", "apply", "the change is applied: `tccpctl status` shows what is in effect"},
     {"quota", "set", "the quota is set: `tccpctl quota list` shows it"},
     {"quota", "remove", "the quota is removed: `tccpctl quota list` shows the limits that remain"},
-    {"user", "add", "$1 is admitted, and can now get a certificate with `tccpctl user enroll`"},
+    {"user", "add",
+     "$1 is admitted; to upload images, a customer also needs a login to the image store"},
     {"user", "remove", "$1 has no access any more"},
     {"vm", "snapshot delete", "the snapshot $2 of $1 is deleted"},
 };

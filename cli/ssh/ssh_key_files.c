@@ -62,8 +62,9 @@ enum exit_code ssh_public_key_choose(const struct cli *cli, bool may_create,
                       phrase_of("run `ssh-keygen -y -f %s >%s.pub`", path, path).text,
                       "your SSH key %s has no public half beside it", path);
     }
-    client_alert(&cli->client, "ssh-key-created", "you have no SSH key yet, so %s is created%s",
-                 path, can_ask(cli) ? "" : ", without a passphrase");
+    client_alert(&cli->client, "ssh-key-created",
+                 "you have no SSH key yet, so %s is created%s; back it up", path,
+                 can_ask(cli) ? "" : ", without a passphrase");
     if (!keygen_run(path, can_ask(cli))) {
         return report(cli, EXIT_FAILED, "install openssh-client, " OTHER_WAYS,
                       "ssh-keygen did not create %s", path);

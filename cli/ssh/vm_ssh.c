@@ -79,6 +79,7 @@ struct words {
     const char *words[WORD_COUNT_MAX + 1];
     char letters[OPTION_COUNT_MAX][3];
     char key_files[SSH_KEY_FILE_COUNT][PATH_MAX];
+    bool has_key_file;
     size_t count;
 };
 
@@ -93,6 +94,7 @@ static void key_files_add(struct words *words)
 {
     for (size_t i = 0; i < SSH_KEY_FILE_COUNT; i++) {
         if (ssh_key_file_at(i, words->key_files[i]) && file_exists(words->key_files[i])) {
+            words->has_key_file = true;
             add(words, "-i");
             add(words, words->key_files[i]);
         }
@@ -252,6 +254,12 @@ enum exit_code vm_ssh(struct cli *cli)
                     target.name);
     } else if (target.may_be_booting && !option_is_set(cli, "timeout")) {
         cli->client.timeout_s = BOOT_S;
+    }
+    if (setting_has_join_defaults(cli) && !option_is_set(cli, "ssh-identity") &&
+        !words.has_key_file && !environment_value("SSH_AUTH_SOCK")) {
+        client_warn(&cli->client, "no-ssh-key",
+                    "~/.ssh has no key: restore the one of the launch, or give the VM a new one "
+                    "with `tccpctl vm policy set --ssh-key`");
     }
     if (!option_is_set(cli, "print-config") && !option_is_set(cli, "control")) {
         CLI_TRY(ssh_wait(cli, target.name, words.words, probe.words));

@@ -238,11 +238,16 @@ static enum exit_code store_check(const struct cli *cli, struct client_session *
     const struct digest key_id = session_caller(session);
 
     CLI_TRY(store_client_open(session, &store));
-    if (!store_client_has_login(&store)) {
-        client_warn(&cli->client, "no-store-login",
-                    "you cannot upload images yet: ask the operator for a login to an image store, "
-                    "for the key %s",
-                    hex_digest(&key_id).text);
+    if (!store.objects) {
+        client_warn(&cli->client, "no-image-store",
+                    "this cloud has no image store, so a launch needs --location unless its "
+                    "servers can read your files");
+    } else if (!store_client_has_login(&store)) {
+        client_warn(
+            &cli->client, "no-store-login",
+            "you cannot upload images yet: ask the operator for a login to the image store, "
+            "for the key %s",
+            hex_digest(&key_id).text);
     }
     return EXIT_DONE;
 }

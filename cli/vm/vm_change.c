@@ -396,6 +396,12 @@ static void delete_announce(const struct cli *cli, const Tccp__VmStatus *vm)
     }
 }
 
+/* The coordinator will refuse to delete it. */
+static bool is_in_use(const Tccp__VmStatus *vm)
+{
+    return vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending;
+}
+
 static bool delete_warn(const struct cli *cli, const Tccp__VmStatus *vm)
 {
     const struct client_context telling = question_context(cli);
@@ -403,7 +409,10 @@ static bool delete_warn(const struct cli *cli, const Tccp__VmStatus *vm)
     if (vm_is_in(vm, WIRE_VM_DELETED)) {
         return false;
     }
-    if (can_ask(cli)) {
+    if (can_ask(cli) && is_in_use(vm)) {
+        client_note(&telling, "%s is running, and cannot be deleted before `tccpctl vm stop`.",
+                    vm->name);
+    } else if (can_ask(cli)) {
         client_note(&telling, "%s: %s.", vm->name, delete_loss(vm).text);
         delete_announce(cli, vm);
     }
@@ -417,6 +426,14 @@ static enum exit_code delete_confirm(const struct cli *cli)
 
     if (can_ask(cli)) {
         CLI_TRY(vm_look_up_once(cli, &response, &vm));
+        if (is_in_use(vm)) {
+            const struct refusal refusal = refusal_make(REFUSAL_WRONG_STATE, "the VM is running");
+
+            return report_refusal_with(
+                cli, "delete the VM", &refusal,
+                phrase_of("stop it first: `tccpctl vm stop %s --wait`", vm_argument(cli).text)
+                    .text);
+        }
         delete_announce(cli, vm);
     }
     return confirm(cli, "Delete %s? %s. Continue", argument_at(cli, 0), delete_loss(vm).text);

@@ -422,6 +422,10 @@ enum exit_code vm_list(struct cli *cli)
         note(cli, "Warning: %s.", text);
         free(text);
     }
+    if (table.rows.count == 0 && !table.is_filtered && unprinted &&
+        setting_has_join_defaults(cli)) {
+        note(cli, "there are no VMs: `tccpctl vm launch debian-12 --name web` launches one");
+    }
     table.rows.table = TAKE(unprinted);
     return output_rows_end(&table.rows);
 }

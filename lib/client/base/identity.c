@@ -28,7 +28,7 @@ enum exit_code identity_locate(const struct client_context *client, const char *
     if (!bare && file_exists(path) && !file_exists(certificate)) {
         return client_fail(
             client, EXIT_DENIED,
-            "run `tccpctl user enroll`, if this is the private key that `tccpctl user new` made",
+            "run `tccpctl join` again, or `tccpctl user enroll` for a key from `tccpctl user new`",
             "no certificate was issued for %s yet", path);
     }
     return EXIT_DONE;

@@ -29,6 +29,11 @@ static const struct published_image {
      "ubuntu-26.04-server-cloudimg-amd64.img"},
 };
 
+const char *published_image_at(size_t index)
+{
+    return index < ARRAY_SIZE(published_images) ? published_images[index].name : NULL;
+}
+
 struct phrase published_images_show(void)
 {
     struct phrase names = {""};
@@ -101,6 +106,13 @@ static enum exit_code published_locate(const struct client_context *client, cons
                : client_fail_usage(client, "the image mirror's name is too long");
 }
 
+/* People paste a whole line of sha256sum, with the file's name. */
+static struct view first_word(const char *text)
+{
+    text += strspn(text, " \t");
+    return (struct view){(const uint8_t *)text, strcspn(text, " \t\r\n")};
+}
+
 enum exit_code disk_source_open(const struct client_context *client,
                                 const struct disk_source_request *request,
                                 struct disk_source *source)
@@ -111,7 +123,7 @@ enum exit_code disk_source_open(const struct client_context *client,
 
     source->ca_path = request->ca_path;
     if (request->checksum &&
-        checksum_parse(view_string(request->checksum), &source->checksum) != STATUS_OK) {
+        checksum_parse(first_word(request->checksum), &source->checksum) != STATUS_OK) {
         return client_fail_usage(client, "--checksum takes sha256: and 64 hexadecimal digits, or "
                                          "sha512: and 128");
     }

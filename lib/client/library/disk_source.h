@@ -14,6 +14,8 @@
 
 #include <time.h>
 
+/* A short name, or NULL after the last one. */
+const char *published_image_at(size_t index);
 /* The short names, separated by commas. */
 struct phrase published_images_show(void);
 /* Whether the word names such a disk. A directory never does, because it holds a sealed image. */

@@ -407,16 +407,15 @@ static void on_failure(struct client *client, void *argument, enum status reason
                                     "the connection was lost before the answer came: %s", detail));
     } else if (!session->sent && session->failures >= ROUNDS_MAX * session->addresses.count &&
                !session->waiting && !session->waits_for_members) {
-        finish(
-            session,
-            client_fail(
-                session->client, EXIT_NOT_READY,
-                strncmp(client_address(client), "unix:", 5) == 0
-                    ? "if no member runs on this machine, give the members' addresses with --addr "
-                      "or TCCP_ADDR"
-                    : "on a member's machine, `tccpctl cluster status` says why it does not "
-                      "answer; for a closed one, run `tccpctl host status HOST`",
-                "no member can be reached: %s", detail));
+        finish(session,
+               client_fail(
+                   session->client, EXIT_NOT_READY,
+                   strncmp(client_address(client), "unix:", 5) == 0
+                       ? "if no member runs on this machine, run `tccpctl join`, or give the "
+                         "members' addresses with --addr or TCCP_ADDR"
+                       : "on a member's machine, `tccpctl cluster status` says why it does not "
+                         "answer; for a closed one, run `tccpctl host status HOST`",
+                   "no member can be reached: %s", detail));
     }
 }
 

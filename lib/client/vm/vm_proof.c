@@ -47,8 +47,7 @@ static void warn(const struct client_context *client, const struct launch_record
         return;
     }
     client_warn(client, "no-host-profile",
-                "nothing shows that the node of %s has the hardened host profile: its root can "
-                "read the VM",
+                "nothing shows that the node of %s is a closed host: its root can read the VM",
                 record->name);
 }
 

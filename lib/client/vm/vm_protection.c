@@ -7,7 +7,7 @@ static const struct {
 } levels[] = {
     [PROTECTION_UNVERIFIED] = {"unverified", "unverified"},
     [PROTECTION_FAILED] = {"failed", "PROOF FAILED"},
-    [PROTECTION_DEVELOPMENT] = {"development", "development"},
+    [PROTECTION_DEVELOPMENT] = {"development", "root can read"},
     [PROTECTION_ORDINARY] = {"ordinary", "root can read"},
     [PROTECTION_CLOSED] = {"closed", "closed hosts"},
     [PROTECTION_STRICT] = {"strict", "strict"},

@@ -194,6 +194,9 @@ admit_when_asked() {
     [ "$(tccpctl vm ssh web -- id -un)" = debian ]
     [ "$(tccpctl vm ssh web -- -l root -G | grep '^user ')" = 'user root' ]
     [ "$(tccpctl vm ssh web -- -o user=root -G | grep '^user ')" = 'user root' ]
+    mv "$home/.ssh" ssh.saved
+    tccpctl vm ssh web -G 2>&1 | grep 'has no key: restore'
+    mv ssh.saved "$home/.ssh"
     [ "$(tccpctl vm ssh root@web -G | grep '^user ')" = 'user root' ]
     [ "$(tccpctl vm policy show web -o json | jq .may_migrate)" = true ]
     [ "$(perimeter_json .node vm get web)" = n1 ]
@@ -270,6 +273,7 @@ admit_when_asked() {
     [[ $output == *"HTTP status 404"* ]]
     run -4 launch debian-11 --name x
     [[ $output == *"debian-12, debian-13"* ]]
+    [ "$("$programs/cli/tccpctl" --complete vm launch deb | cut -f 1 | xargs)" = 'debian-12 debian-13' ]
     tccpctl image seal idle.raw --out debian-13 --vcpu 1 --memory 32M
     tccpctl vm launch debian-13 --name own
     [ -f debian-13/own.proof ]
@@ -290,7 +294,7 @@ admit_when_asked() {
     run -64 launch "$mirror/own.raw" --name x
     run -64 launch "$mirror/own.raw" --name x --checksum "sha512:$sum"
     run -3 launch "$mirror/own.raw" --name x --checksum "$(printf %064d 1)"
-    launch "${mirror%/*}/moved.raw" --name moved --checksum "SHA256:${sum^^}" --no-migrate --no-wait
+    launch "${mirror%/*}/moved.raw" --name moved --checksum "SHA256:${sum^^}  own.raw" --no-migrate --no-wait
     [ "$(tccpctl vm policy show moved -o json | jq .may_migrate)" = false ]
     run -0 launch store/objects/mirror/own.raw --name shared --allow-ordinary-hosts --dry-run
     [[ $output == *"on both closed and ordinary hosts"* ]]

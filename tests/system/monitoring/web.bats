@@ -155,7 +155,7 @@ other_start() {
     personal_start carol --no-browser
     eventually 20 carol -- personal_has 'VMs can be read by root on their hosts (1)'
     refute personal_has 'No problems reported'
-    personal_has '>shop<.*>running<.*>development<'
+    personal_has '>shop<.*>running<.*>root can read<'
     eventually 20 carol -- vm_page_has shop '>used [0-9.]*%<'
     grep 'id=protection class=warn><h2>shop .*root on its hosts can read it' seen
     chain_is 'Verified,Verified,Verified,Not proved closed,Verified'
