@@ -57,6 +57,11 @@ static bool is_among(const char *name, const char *const *names)
     return *names != NULL;
 }
 
+/* A file names a sealed image, and gets none of the choices that a context from `join` makes. */
+static const char *const unsealed_options[] = {"checksum",   "format",     "firmware",
+                                               "cpu",        "machine",    "no-network",
+                                               "no-ssh-key", "no-migrate", NULL};
+
 static bool key_is_list(const char *key)
 {
     for (const struct vm_field *field = vm_fields; field->key; field++) {
@@ -75,7 +80,8 @@ static size_t keys_make(bool is_template, struct config_key ret_keys[FILE_KEY_CO
     for (const struct option_spec *spec = vm_launch_options; spec->name; spec++) {
         const bool is_list = key_is_list(spec->name);
 
-        if (!is_among(spec->name, run_options) && strcmp(spec->name, "label") != 0) {
+        if (!is_among(spec->name, run_options) && !is_among(spec->name, unsealed_options) &&
+            strcmp(spec->name, "label") != 0) {
             ASSERT(count < FILE_KEY_COUNT_MAX);
             ret_keys[count++] = (struct config_key){
                 .name = spec->name,

@@ -394,12 +394,9 @@ static void delete_announce(const struct cli *cli, const Tccp__VmStatus *vm)
     if (vm->backed_up_at_s != 0) {
         note(cli, "Its scheduled backups are kept until you run `tccpctl vm backup delete`.");
     }
-}
-
-/* The coordinator will refuse to delete it. */
-static bool is_in_use(const Tccp__VmStatus *vm)
-{
-    return vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending;
+    if (vm_is_in(vm, WIRE_VM_RUNNING) && !vm->stop_pending) {
+        note(cli, "%s is running, so this will be refused: run `tccpctl vm stop` first.", vm->name);
+    }
 }
 
 static bool delete_warn(const struct cli *cli, const Tccp__VmStatus *vm)
@@ -409,10 +406,7 @@ static bool delete_warn(const struct cli *cli, const Tccp__VmStatus *vm)
     if (vm_is_in(vm, WIRE_VM_DELETED)) {
         return false;
     }
-    if (can_ask(cli) && is_in_use(vm)) {
-        client_note(&telling, "%s is running, and cannot be deleted before `tccpctl vm stop`.",
-                    vm->name);
-    } else if (can_ask(cli)) {
+    if (can_ask(cli)) {
         client_note(&telling, "%s: %s.", vm->name, delete_loss(vm).text);
         delete_announce(cli, vm);
     }
@@ -426,14 +420,6 @@ static enum exit_code delete_confirm(const struct cli *cli)
 
     if (can_ask(cli)) {
         CLI_TRY(vm_look_up_once(cli, &response, &vm));
-        if (is_in_use(vm)) {
-            const struct refusal refusal = refusal_make(REFUSAL_WRONG_STATE, "the VM is running");
-
-            return report_refusal_with(
-                cli, "delete the VM", &refusal,
-                phrase_of("stop it first: `tccpctl vm stop %s --wait`", vm_argument(cli).text)
-                    .text);
-        }
         delete_announce(cli, vm);
     }
     return confirm(cli, "Delete %s? %s. Continue", argument_at(cli, 0), delete_loss(vm).text);

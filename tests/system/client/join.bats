@@ -278,6 +278,8 @@ admit_when_asked() {
     tccpctl vm launch debian-13 --name own
     [ -f debian-13/own.proof ]
     run -64 tccpctl vm launch debian-13 --name x --firmware uefi
+    printf 'name = "x"\nimage = "debian-13"\nfirmware = "uefi"\n' >x.vm
+    run -64 tccpctl vm apply x.vm
     # Without its disk, the VM could only be ephemeral.
     cp -a debian-13 own-image
     find debian-13 -size +100k -delete

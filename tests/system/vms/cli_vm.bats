@@ -312,7 +312,7 @@ at() {
     refused 1 wrong-state
     at_terminal n carol vm delete web
     expect 1
-    [[ $output == *"its disk of 1M is deleted"*"nothing was done"* ]]
+    [[ $output == *"is running, so this will be refused"*"its disk of 1M is deleted"*"nothing was done"* ]]
 }
 
 @test "snapshots are their owner's, and what cannot be meant is refused" {

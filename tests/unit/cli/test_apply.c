@@ -128,8 +128,10 @@ static bool is_in_table(const char *name)
  * needs-strict, `vm apply` checks the proof of a running VM instead. */
 TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
 {
-    static const char launch_only[] = " again dry-run key-file leave-out location node validity "
-                                      "allow-ordinary-hosts signed-by needs-strict ";
+    static const char launch_only[] =
+        " again dry-run key-file leave-out location node validity "
+        "allow-ordinary-hosts signed-by needs-strict "
+        "checksum format firmware cpu machine no-network no-ssh-key no-migrate ";
 
     for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
          spec++) {
