@@ -45,6 +45,14 @@ static struct view field_read(struct reader *reader, char separator)
     return field;
 }
 
+static struct view end_trim(struct view text)
+{
+    while (text.size > 0 && text.data[text.size - 1] <= ' ') {
+        text.size--;
+    }
+    return text;
+}
+
 enum status checksum_find(struct view list, const char *name, struct checksum *ret_checksum)
 {
     struct checksum found = {0}, listed;
@@ -56,7 +64,7 @@ enum status checksum_find(struct view list, const char *name, struct checksum *r
         const uint8_t mode = reader_u8(&line);
 
         if ((mode != ' ' && mode != '*') ||
-            !view_equal(field_read(&line, '\r'), view_string(name))) {
+            !view_equal(end_trim(reader_rest(&line)), view_string(name))) {
             continue;
         }
         TRY(digits_parse(digits, &listed));

@@ -33,7 +33,7 @@ TEST(a_list_gives_the_checksum_of_exactly_that_file)
     assert_int_equal(find(ONES "  a.img.json\n" ONES " *ba.img\n", &checksum), STATUS_NOT_FOUND);
     assert_int_equal(find(ONES "  a.img\n" TWOS "  a.img\n", &checksum), STATUS_MALFORMED);
     assert_int_equal(find("11  a.img\n", &checksum), STATUS_MALFORMED);
-    assert_int_equal(find(ONES "  b.img\r\n\r\n" TWOS " *a.img\r\n", &checksum), STATUS_OK);
+    assert_int_equal(find(ONES "  b.img\r\n\r\n" TWOS " *a.img \r\n", &checksum), STATUS_OK);
     assert_int_equal(checksum.bytes[0], 0x22);
     assert_int_equal(find(ONES ONES "  a.img", &checksum), STATUS_OK);
     assert_int_equal(checksum.size, SHA512_SIZE);
