@@ -168,7 +168,7 @@ has_counted() {
     customer vm start broken --rescue rescue --wait
     guest_await broken
     [ "$(customer vm get broken -o json | jq -r .rescue_image)" = "$image" ]
-    customer vm list | grep '^broken .*development .*rescue boot'
+    customer vm list | grep '^broken .*root can read .*rescue boot'
     customer audit list broken -o wide | grep "restart-authorized .*rescue-image=$image"
     run -3 customer vm proof get broken
     [[ $output == *"has booted the rescue image"* ]]
