@@ -33,6 +33,7 @@ enum { PAUSE_FIRST_MS = 200, PAUSE_MAX_MS = 3000 };
 struct join {
     const struct cli *cli;
     const char *name; /* that the user suggests to the operator */
+    struct trust_anchor anchor;
     struct join_context context;
     struct identity identity; /* It has a certificate once the key is admitted. */
     struct certificate certificate;
@@ -77,6 +78,7 @@ static enum exit_code arguments_read(struct join *join)
         .perimeter = argument_at(cli, 1),
         .addresses = {strpbrk(address, ":,") ? address : with_port.text},
         .address_count = 1,
+        .file = cli->context,
     };
     struct address parsed;
 
@@ -93,7 +95,8 @@ static enum exit_code arguments_read(struct join *join)
             return report_usage(cli, "join needs a network address, such as tc1.example:7440");
         }
     }
-    CLI_TRY(user_perimeter_id(&settings, &join->context.perimeter_id));
+    CLI_TRY(user_anchor(&settings, &join->anchor));
+    join->context.perimeter_id = join->anchor.perimeter_id;
     join->context.needs_closed_hosts = !option_is_set(cli, "allow-ordinary-hosts");
     join->name = option_value(cli, "name");
     if (!join->name) {
@@ -109,7 +112,7 @@ static enum exit_code session_open(const struct join *join, const struct client_
 {
     struct session_config config = {
         .addresses = join->context.addresses,
-        .anchor = {.perimeter_id = join->context.perimeter_id},
+        .anchor = join->anchor,
         .identity = {.key = key, .borrows_key = true},
     };
     const struct view certificate = bytes_view(&join->identity.certificate);
@@ -258,7 +261,7 @@ static enum exit_code join_finish(struct join *join)
     OWN(client_session) struct client_session *session = NULL;
     OWN(bytes) struct bytes bytes = {0}, statement = {0};
     OWN(bundle) struct bundle *bundle = NULL;
-    struct refusal refusal = {.code = REFUSAL_NONE};
+    struct refusal refusal = {.code = REFUSAL_NOT_CLOSED};
 
     CLI_TRY(session_open(join, &cli->client, join->identity.key, &session));
     CLI_TRY(bundle_ask(session, &bytes));
@@ -266,7 +269,7 @@ static enum exit_code join_finish(struct join *join)
     if (join->context.is_draft && join->context.needs_closed_hosts &&
         join->certificate.role == ROLE_CUSTOMER) {
         CLI_TRY(closed_members_ask(session, &statement));
-        if (closed_members_check(bytes_view(&statement), bundle, &refusal) == STATUS_REFUSED) {
+        if (closed_members_check(bytes_view(&statement), bundle, &refusal) != STATUS_OK) {
             /* The draft stays, and requires closed hosts, until the user decides otherwise. */
             return report_refusal_with(
                 cli, "join", &refusal,

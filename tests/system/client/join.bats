@@ -97,8 +97,8 @@ node_begin() {
 # The customer's shell. A terminal would ask for the passphrase, which comes from a file here.
 tccpctl() {
     env -i PATH="$PATH" HOME="$home" USER=carol SSL_CERT_FILE="$perimeter/store/certificate.pem" \
-        TCCP_IMAGE_MIRROR="$mirror" ASAN_OPTIONS="${ASAN_OPTIONS:-}" "${tool:-$programs/cli/tccpctl}" \
-        --passphrase-file "$perimeter/passphrase" "$@"
+        TCCP_IMAGE_MIRROR="$mirror" TCCP_SUCCESSION_PIN="${pin:-}" ASAN_OPTIONS="${ASAN_OPTIONS:-}" \
+        "${tool:-$programs/cli/tccpctl}" --passphrase-file "$perimeter/passphrase" "$@"
 }
 
 # admit NAME PUBLIC-KEY-FILE
@@ -142,6 +142,7 @@ state_now() {
     run -3 tccpctl join "$address" "$(perimeter_tool ete init other --name other --no-passphrase -q >&2 &&
         perimeter_tool ete show other -o json | jq -r .perimeter)"
     [[ $output == *"the key holders"* ]]
+    pin=1-$(printf %064d 1) run -3 tccpctl join "$address" "$id" --no-wait
     run -2 tccpctl join 127.0.0.1:1 "$id"
     run -64 tccpctl join "$id" "$address"
     run -64 tccpctl join "$address" "${id:0:20}"
