@@ -128,8 +128,9 @@ static void words_make(const struct cli *cli, const struct target *target, bool 
 {
     add(words, "ssh");
     if (is_probe) {
-        add(words, "-nT");
-        add(words, "-oClearAllForwardings=yes");
+        /* A forwarding to a closed port logs in, but runs nothing, not even a forced command. */
+        add(words, "-n");
+        add(words, "-W127.0.0.1:1");
         add(words, "-oConnectTimeout=30");
     }
     add(words, "-oControlPath=none");
@@ -160,11 +161,7 @@ static void words_make(const struct cli *cli, const struct target *target, bool 
         add(words, target->user.name);
     }
     add(words, target->destination);
-    if (is_probe) {
-        add(words, "true");
-        return;
-    }
-    for (size_t i = 1; i < cli->argument_count; i++) {
+    for (size_t i = 1; !is_probe && i < cli->argument_count; i++) {
         add(words, cli->arguments[i]);
     }
 }
