@@ -169,6 +169,15 @@ static void word_read(struct completion *completion, const char *word)
     }
 }
 
+/* Whether the word that is being typed would complete the command's name. */
+static bool is_last_word(const struct completion *completion, const struct cli_command *command)
+{
+    if (completion->group || !command->verb) {
+        return true;
+    }
+    return completion->noun && !strchr(command->verb, ' ');
+}
+
 static void commands_offer(struct completion *completion)
 {
     const char *noun = completion->noun, *group = completion->group;
@@ -176,7 +185,7 @@ static void commands_offer(struct completion *completion)
     for (size_t i = 0; command_at(i); i++) {
         const struct cli_command *command = command_at(i);
         const struct view word = command_word(i, noun, group);
-        const bool is_whole = group || (noun ? !strchr(command->verb ?: "", ' ') : !command->verb);
+        const bool is_whole = is_last_word(completion, command);
 
         if (word.size > 0) {
             offer(completion, "", word, is_whole ? command->summary : "");

@@ -103,8 +103,10 @@ bool names_next(struct reader *names, struct view *ret_name)
 /* Each identity sees other names, and so does each value of --owner. */
 static bool path_of(const struct cli *cli, const struct name_kind *kind, char ret_path[PATH_MAX])
 {
-    const struct phrase viewer = phrase_of("%s\n%s\n%s", setting_perimeter(cli) ?: "",
-                                           cli->client.owner ?: "", setting_identity(cli) ?: "");
+    const char *perimeter = setting_perimeter(cli) ?: "";
+    const char *owner = cli->client.owner ?: "";
+    const char *identity = setting_identity(cli) ?: "";
+    const struct phrase viewer = phrase_of("%s\n%s\n%s", perimeter, owner, identity);
     const struct digest id = sha256(view_string(viewer.text));
 
     return client_state_path(

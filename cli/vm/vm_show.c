@@ -160,7 +160,7 @@ static const struct answer_rule vm_rules[] = {
     {0},
 };
 
-/* Its cards' addresses and networks, and its second disks, as plain lists. */
+/* Adds the addresses and networks of the VM's NICs, and its data disks, as plain lists. */
 static struct value *vm_value(const struct answer_plan *plan, const Tccp__VmStatus *vm)
 {
     struct value *object = answer_plan_value(plan, &vm->base);
