@@ -442,10 +442,24 @@ struct kept_backup {
     uint64_t time_s;
     uint64_t stored_size; /* bytes, without the image */
     bool is_full;
+    uint32_t place; /* its number */
 };
 
 struct expired_backup {
     uint64_t time_s;
+    uint32_t place;
+};
+
+/* A directory with backups of a VM; see backup_places.h. */
+struct backup_place {
+    uint32_t number;
+    struct digest id; /* as `place` in a plan */
+    struct bytes destination;
+    char name[CORE_NAME_LENGTH_MAX + 1];
+    struct digest salt;
+    struct digest vm; /* that has made them: this one, or a predecessor */
+    bool is_login_exposed;
+    bool removal_has_failed;
 };
 
 struct backup_attempt {
@@ -462,6 +476,12 @@ struct vm_backups {
     struct bytes destination;            /* sealed under K_VM; empty: the image store */
     struct digest chosen_by;             /* the key id of the owner who set that, or zero */
     char name[CORE_NAME_LENGTH_MAX + 1]; /* of the VM, when it got this destination */
+    uint32_t place;                      /* the number of the present place */
+    struct digest salt;                  /* the secret part of its path, or zero */
+    bool needs_salt;                     /* A former administrator may know that path. */
+    unsigned earlier_count;
+    struct backup_place *earlier; /* the oldest first */
+    struct bytes predecessors;    /* sealed under K_VM (backup_lineage.h) */
     uint64_t planned_at_s;
     unsigned kept_count, expired_count, base_count;
     struct kept_backup *kept;       /* the oldest first */

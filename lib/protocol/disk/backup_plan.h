@@ -11,6 +11,9 @@ enum {
     BACKUP_FULL_EVERY_MAX = 100,
     BACKUP_CA_SIZE_MAX = 8192,                               /* bytes of PEM */
     BACKUP_DESTINATION_SIZE_MAX = BACKUP_CA_SIZE_MAX + 1024, /* bytes, when it is sealed */
+    BACKUP_EARLIER_PLACE_COUNT_MAX = 8,
+    BACKUP_PREDECESSORS_SIZE_MAX = 2048, /* bytes, when they are sealed */
+    BACKUP_HERITAGE_SIZE_MAX = BACKUP_DESTINATION_SIZE_MAX + BACKUP_PREDECESSORS_SIZE_MAX + 64,
 };
 
 struct backup_plan {

@@ -700,13 +700,15 @@ struct command {
             struct disk_note *items;
         } disks_noted;
         struct {
-            struct digest vm;        /* first */
-            struct backup_plan plan; /* SCHEDULED */
-            struct view destination; /* SCHEDULED */
-            bool keeps_destination;  /* SCHEDULED: neither that nor the plan's place counts */
-            bool is_full;            /* REQUESTED; FAILED: the next one has to be */
-            uint64_t time_s;         /* MADE, FAILED, REMOVED */
-            uint64_t stored_size;    /* MADE, like the bases */
+            struct digest vm;              /* first */
+            struct backup_plan plan;       /* SCHEDULED */
+            struct view destination;       /* SCHEDULED */
+            bool keeps_destination;        /* SCHEDULED: neither that nor the plan's place counts */
+            struct digest salt;            /* SCHEDULED, BEGUN */
+            struct digest forgotten_place; /* SCHEDULED */
+            bool is_full;                  /* REQUESTED; FAILED: the next one has to be */
+            uint64_t time_s;               /* MADE, FAILED, REMOVED */
+            uint64_t stored_size;          /* MADE, like the bases */
             unsigned base_count;
             struct backup_base bases[DISK_SLOT_COUNT];
             char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* FAILED, REMOVED */

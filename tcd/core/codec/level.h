@@ -66,6 +66,7 @@ enum {
     LEVEL_STRICT = 9,         /* the statement on strict mode */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
     LEVEL_DISK_REFUSALS = 9,  /* the refusal of a disk is recorded by its name */
+    LEVEL_BACKUP_PLACES = 9,  /* backups outlive a change of their destination or of owners */
     LEVEL_LATEST = 9,         /* that this version knows */
 };
 

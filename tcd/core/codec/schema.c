@@ -742,12 +742,15 @@ BODY(VM_BACKUP_SCHEDULED, vm_backup_scheduled,
     DIGEST(vm, backup.vm),
     OPTIONAL_PART(plan, backup.plan, backup_plan, plan_is_empty),
     VIEW(destination, backup.destination, 0, BACKUP_DESTINATION_SIZE_MAX),
+    OPTIONAL_DIGEST(salt, backup.salt),
+    OPTIONAL_DIGEST(forgotten_place, backup.forgotten_place),
     VALUE(keeps_destination, backup.keeps_destination));
 BODY(VM_BACKUP_REQUESTED, vm_backup_requested,
     DIGEST(vm, backup.vm),
     VALUE(is_full, backup.is_full));
 BODY(VM_BACKUP_BEGUN, vm_backup_begun,
-    DIGEST(vm, backup.vm));
+    DIGEST(vm, backup.vm),
+    OPTIONAL_DIGEST(salt, backup.salt));
 BODY(VM_BACKUP_MADE, vm_backup_made,
     DIGEST(vm, backup.vm),
     VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
@@ -1155,11 +1158,23 @@ static LAYOUT(vm_recall, struct vm_recall,
     VALUE(firewall_partial, is_firewall_partial));
 
 static LAYOUT(kept_backup, struct kept_backup,
+    VALUE(place, place),
     VALUE(time_s, time_s),
     VALUE(stored_size, stored_size),
     VALUE(is_full, is_full));
 
+static LAYOUT(backup_place, struct backup_place,
+    VALUE(number, number),
+    DIGEST(id, id),
+    BYTES(destination, destination, 0, BACKUP_DESTINATION_SIZE_MAX),
+    TEXT(name, name),
+    OPTIONAL_DIGEST(salt, salt),
+    DIGEST(vm, vm),
+    VALUE(is_login_exposed, is_login_exposed),
+    VALUE(removal_has_failed, removal_has_failed));
+
 static LAYOUT(expired_backup, struct expired_backup,
+    VALUE(place, place),
     VALUE_IN(time_s, time_s, 1, UINT64_MAX));
 
 static LAYOUT(backup_attempt, struct backup_attempt,
@@ -1174,6 +1189,11 @@ static LAYOUT(vm_backups_record, struct vm_backups,
     BYTES(destination, destination, 0, BACKUP_DESTINATION_SIZE_MAX),
     OPTIONAL_DIGEST(chosen_by, chosen_by),
     TEXT(name, name),
+    VALUE(place, place),
+    OPTIONAL_DIGEST(salt, salt),
+    VALUE(needs_salt, needs_salt),
+    PART_LIST(earlier, earlier, earlier_count, backup_place, 0, BACKUP_EARLIER_PLACE_COUNT_MAX),
+    BYTES(predecessors, predecessors, 0, BACKUP_PREDECESSORS_SIZE_MAX),
     VALUE(planned_at_s, planned_at_s),
     PART_LIST(kept, kept, kept_count, kept_backup, 0, CORE_BACKUP_COUNT_MAX),
     PART_LIST(expired, expired, expired_count, expired_backup, 0, CORE_BACKUP_COUNT_MAX),
