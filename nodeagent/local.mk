@@ -69,7 +69,8 @@ nodeagent_pool_libpool_a_SOURCES = \
 	%D%/pool/pool_link.c %D%/pool/pool_link.h \
 	%D%/pool/pool_message.c %D%/pool/pool_message.h \
 	%D%/storage/disk_handle.c %D%/storage/disk_handle.h \
-	%D%/storage/disk_reader.c %D%/storage/disk_reader.h
+	%D%/storage/disk_reader.c %D%/storage/disk_reader.h \
+	%D%/storage/thin_snapshot.c %D%/storage/thin_snapshot.h
 if HAVE_RBD
 sbin_PROGRAMS += nodeagent/tccp-rbd
 endif
@@ -268,6 +269,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/migration/disk_stream.c %D%/migration/disk_stream.h \
 	%D%/migration/disk_transfers.c %D%/migration/disk_transfers.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
+	%D%/storage/backup_opening.c %D%/storage/backup_opening.h \
 	%D%/storage/copy_loop.c %D%/storage/copy_loop.h \
 	%D%/storage/directory_copies.c %D%/storage/directory_copies.h \
 	%D%/storage/directory_driver.c %D%/storage/directory_driver.h \

@@ -17,18 +17,22 @@ enum { START_SIZE = 1 << 20 }; /* bytes that a VM needs to begin writing */
 
 /* --- opening and snapshots --- */
 
+static const int open_flags[] = {[DISK_FILES_EXISTING] = O_RDWR,
+                                 [DISK_FILES_ANY] = O_RDWR | O_CREAT,
+                                 [DISK_FILES_NEW] = O_RDWR | O_CREAT | O_EXCL};
+
 static enum status directory_open(const struct disk_place *place, uint64_t number,
                                   enum disk_opening opening, struct disk_handle *ret_handle,
                                   struct refusal *ret_refusal)
 {
-    static const int flags[] = {[DISK_FILES_EXISTING] = O_RDWR,
-                                [DISK_FILES_ANY] = O_RDWR | O_CREAT,
-                                [DISK_FILES_NEW] = O_RDWR | O_CREAT | O_EXCL};
     OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
     OWN(disk_handle) struct disk_handle handle = {0};
 
     TRY(disk_directory_open(&directory, opening != DISK_FILES_EXISTING, ret_refusal));
-    TRY(disk_directory_open_files(&directory, number, flags[opening], &handle, ret_refusal));
+    if (number == 0) {
+        TRY(disk_directory_remove_thin(&directory, ret_refusal));
+    }
+    TRY(disk_directory_open_files(&directory, number, open_flags[opening], &handle, ret_refusal));
     if (opening != DISK_FILES_EXISTING) {
         TRY(disk_directory_sync(&directory, ret_refusal));
     }
@@ -44,6 +48,34 @@ static enum status directory_open_read_only(const struct disk_place *place, uint
 
     TRY(disk_directory_open(&directory, false, ret_refusal));
     return disk_directory_open_files(&directory, number, O_RDONLY, ret_handle, ret_refusal);
+}
+
+static enum status directory_open_thin(const struct disk_place *place, uint64_t number,
+                                       enum disk_opening opening, struct thin_snapshot *ret_thin,
+                                       struct refusal *ret_refusal)
+{
+    const struct disk_file_name name = disk_thin_name(number);
+    const bool is_read = opening == DISK_FILES_EXISTING;
+    OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
+    OWN(thin_snapshot) struct thin_snapshot thin = {.side_fd = -1};
+
+    TRY(disk_directory_open(&directory, false, ret_refusal));
+    if (is_read && !disk_directory_has(&directory, name)) {
+        return STATUS_NOT_FOUND;
+    }
+    TRY(disk_directory_open_files(&directory, 0, O_RDONLY, &thin.disk, ret_refusal));
+    thin.side_fd = fd_open_regular(directory.own, name.text,
+                                   (is_read ? O_RDONLY : open_flags[opening]) | O_NOFOLLOW);
+    if (thin.side_fd < 0 || (!is_read && !thin_snapshot_prepare(&thin))) {
+        return disk_refuse_errno(name.text, ret_refusal);
+    }
+    if (is_read && !thin_snapshot_is_current(&thin)) {
+        return refuse(ret_refusal, REFUSAL_DISK_MISSING,
+                      "its snapshot was lost, because the node's drive was full or the node has "
+                      "restarted");
+    }
+    *ret_thin = TAKE(thin);
+    return STATUS_OK;
 }
 
 static enum status files_copy(const struct disk_directory *directory, uint64_t from, uint64_t to,
@@ -109,6 +141,7 @@ static enum status directory_restore(const struct disk_place *place, uint64_t nu
     OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
 
     TRY(disk_directory_open(&directory, false, ret_refusal));
+    TRY(disk_directory_remove_thin(&directory, ret_refusal));
     return files_copy(&directory, number, 0, copying, ret_refusal);
 }
 
@@ -365,6 +398,7 @@ static const struct storage_driver directory_driver = {
     .moves = &directory_moves,
     .open = directory_open,
     .open_read_only = directory_open_read_only,
+    .open_thin = directory_open_thin,
     .snapshot = directory_snapshot,
     .check_space = directory_check_space,
     .restore = directory_restore,

@@ -46,6 +46,20 @@ bool disk_tree_number(const char *name, uint64_t *ret_number)
     return strcmp(name, disk_file_name(*ret_number, STORE_FILE_TREE).text) == 0;
 }
 
+struct disk_file_name disk_thin_name(uint64_t number)
+{
+    struct disk_file_name name;
+
+    (void)snprintf(name.text, sizeof name.text, "%" PRIu64 ".thin", number);
+    return name;
+}
+
+static bool is_thin(const char *name, uint64_t *ret_number)
+{
+    *ret_number = strtoull(name, NULL, 10);
+    return strcmp(name, disk_thin_name(*ret_number).text) == 0;
+}
+
 struct disk_file_name disk_record_name(enum disk_record record, const char *suffix)
 {
     struct disk_file_name name;
@@ -264,20 +278,43 @@ enum status disk_directory_fill(const struct disk_directory *directory, uint64_t
     return disk_directory_sync(directory, ret_refusal);
 }
 
-static bool is_to_be_removed(const char *name, uint64_t first, uint64_t last,
-                             const struct disk_order *kept)
+struct removal {
+    uint64_t first, last;
+    const struct disk_order *kept;
+    bool is_only_thin;
+};
+
+static bool is_to_be_removed(const char *name, const struct removal *removal)
 {
     uint64_t number;
 
-    if (!disk_file_number(name, &number)) {
-        return first == 0 && last == UINT64_MAX && disk_move_mark_generation(name, &number);
+    if (removal->is_only_thin) {
+        return is_thin(name, &number);
     }
-    return number >= first && number <= last && !(kept && disk_order_has_snapshot(kept, number));
+    if (!disk_file_number(name, &number) && !is_thin(name, &number)) {
+        return removal->first == 0 && removal->last == UINT64_MAX &&
+               disk_move_mark_generation(name, &number);
+    }
+    return number >= removal->first && number <= removal->last &&
+           !(removal->kept && disk_order_has_snapshot(removal->kept, number));
 }
 
-enum status disk_directory_remove_files(const struct disk_directory *directory, uint64_t first,
-                                        uint64_t last, const struct disk_order *kept,
-                                        struct refusal *ret_refusal)
+static bool file_remove(int directory, const char *name)
+{
+    if (is_thin(name, &(uint64_t){0})) {
+        OWN(fd) int side = fd_open_regular(directory, name, O_RDWR | O_NOFOLLOW);
+        const bool is_no_file =
+            side < 0 && (errno == ENOENT || errno == EINVAL || errno == ELOOP || errno == EISDIR);
+
+        if (!is_no_file && (side < 0 || !thin_snapshot_end(side))) {
+            return false;
+        }
+    }
+    return unlinkat(directory, name, 0) == 0 || errno == ENOENT || errno == EISDIR;
+}
+
+static enum status files_remove(const struct disk_directory *directory,
+                                const struct removal *removal, struct refusal *ret_refusal)
 {
     DIR *files = fd_open_listing(directory->own);
     enum status status = STATUS_OK;
@@ -287,15 +324,28 @@ enum status disk_directory_remove_files(const struct disk_directory *directory, 
         return directory_failure(directory, ret_refusal);
     }
     while (status == STATUS_OK && (file = readdir(files))) {
-        if (is_to_be_removed(file->d_name, first, last, kept) &&
-            unlinkat(directory->own, file->d_name, 0) != 0 && errno != ENOENT && errno != EISDIR) {
+        if (is_to_be_removed(file->d_name, removal) && !file_remove(directory->own, file->d_name)) {
             status = disk_refuse_errno(file->d_name, ret_refusal);
         }
     }
     (void)closedir(files);
-    TRY(status);
+    return status;
+}
+
+enum status disk_directory_remove_files(const struct disk_directory *directory, uint64_t first,
+                                        uint64_t last, const struct disk_order *kept,
+                                        struct refusal *ret_refusal)
+{
+    TRY(files_remove(directory, &(struct removal){.first = first, .last = last, .kept = kept},
+                     ret_refusal));
     /* The coordinator forgets them on our report, so no power cut may bring them back. */
     return disk_directory_sync(directory, ret_refusal);
+}
+
+enum status disk_directory_remove_thin(const struct disk_directory *directory,
+                                       struct refusal *ret_refusal)
+{
+    return files_remove(directory, &(struct removal){.is_only_thin = true}, ret_refusal);
 }
 
 void disk_directory_remove(const struct disk_directory *directory)

@@ -1,7 +1,8 @@
 /*
  * The directory of one disk or export, for the directory driver and export_directory.h. It is named
  * by the disk's id, and holds `0.data` and so on, the snapshots' files under their numbers, the
- * records, and an empty file `moved.<generation>` for each move in which it took part.
+ * records, and an empty file `moved.<generation>` for each move in which it took part. A thin
+ * snapshot has only the file `<number>.thin`.
  *
  * Invariants:
  * - Others may be able to write there, so no link is followed, and only regular files are opened.
@@ -29,6 +30,7 @@ struct disk_file_name disk_file_name(uint64_t number, enum store_file file);
 bool disk_file_number(const char *name, uint64_t *ret_number);
 /* Returns false unless this is the tree of the disk or of a finished snapshot. */
 bool disk_tree_number(const char *name, uint64_t *ret_number);
+struct disk_file_name disk_thin_name(uint64_t number);
 struct disk_file_name disk_record_name(enum disk_record record, const char *suffix);
 struct disk_file_name disk_move_mark_name(uint64_t generation);
 bool disk_move_mark_generation(const char *name, uint64_t *ret_generation);
@@ -88,6 +90,9 @@ WARN_UNUSED enum status disk_directory_remove_files(const struct disk_directory 
                                                     uint64_t first, uint64_t last,
                                                     const struct disk_order *kept,
                                                     struct refusal *ret_refusal);
+/* Ends and removes all thin snapshots. */
+WARN_UNUSED enum status disk_directory_remove_thin(const struct disk_directory *directory,
+                                                   struct refusal *ret_refusal);
 /* Removes the records, and then the directory itself if it is empty. */
 void disk_directory_remove(const struct disk_directory *directory);
 

@@ -52,3 +52,24 @@ uint64_t disk_handle_used_size(const struct disk_handle *handle)
     }
     return size;
 }
+
+enum status disk_file_read(int fd, uint64_t offset, void *ret_data, size_t size)
+{
+    uint8_t *data = ret_data;
+    ssize_t count = 0;
+
+    while (size > 0 && (count = pread(fd, data, size, (off_t)offset)) > 0) {
+        data += count;
+        offset += (uint64_t)count;
+        size -= (size_t)count;
+    }
+    memset(data, 0, size);
+    return count < 0 ? STATUS_IO : STATUS_OK;
+}
+
+bool disk_file_is_regular(int fd)
+{
+    struct stat info = {0};
+
+    return file_inspect(fd, &info) && S_ISREG(info.st_mode);
+}

@@ -28,4 +28,8 @@ struct disk_handle disk_handle_received(const int fds[STORE_FILE_COUNT]);
 /* About how many bytes of data it holds, or 0 if that is not known. */
 uint64_t disk_handle_used_size(const struct disk_handle *handle);
 
+/* Reads from one of its files. Zeroes follow the end of the file. */
+WARN_UNUSED enum status disk_file_read(int fd, uint64_t offset, void *ret_data, size_t size);
+bool disk_file_is_regular(int fd);
+
 #endif

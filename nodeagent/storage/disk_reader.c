@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "nodeagent/pool/pool_link.h"
+#include "nodeagent/storage/thin_snapshot.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -19,7 +20,8 @@ struct read_window {
 
 struct disk_reader {
     struct disk_handle handle;
-    struct pool_link *link; /* NULL: the handle has files */
+    struct thin_snapshot thin; /* If it is open, it is read in the place of the handle. */
+    struct pool_link *link;    /* NULL: the handle has files */
     struct pool_link *own_link;
     struct read_window windows[]; /* with a link, one for each file */
 };
@@ -49,26 +51,27 @@ enum status disk_reader_new(const struct disk_handle *handle, struct disk_reader
     return STATUS_OK;
 }
 
+enum status disk_reader_for_backup(const int fds[DISK_BACKUP_FD_COUNT],
+                                   struct disk_reader **ret_reader)
+{
+    struct thin_snapshot thin = {.disk = disk_handle_received(fds),
+                                 .side_fd = fds[STORE_FILE_COUNT]};
+
+    if (!disk_file_is_regular(thin.side_fd)) {
+        return disk_reader_new(&thin.disk, ret_reader);
+    }
+    TRY(thin_snapshot_load(&thin));
+    TRY(disk_reader_new(&DISK_HANDLE_OF_FILES, ret_reader));
+    (*ret_reader)->thin = thin;
+    return STATUS_OK;
+}
+
 void disk_reader_free(struct disk_reader *reader)
 {
     if (reader) {
         pool_link_free(reader->own_link);
         free(reader);
     }
-}
-
-/* Zeroes follow the end of the file. */
-static enum status file_read_padded(int fd, uint64_t offset, uint8_t *ret_data, size_t size)
-{
-    ssize_t count = 0;
-
-    while (size > 0 && (count = pread(fd, ret_data, size, (off_t)offset)) > 0) {
-        ret_data += count;
-        offset += (uint64_t)count;
-        size -= (size_t)count;
-    }
-    memset(ret_data, 0, size);
-    return count < 0 ? STATUS_IO : STATUS_OK;
 }
 
 enum status disk_reader_read(void *argument, enum store_file file, uint64_t offset, void *ret_data,
@@ -78,8 +81,11 @@ enum status disk_reader_read(void *argument, enum store_file file, uint64_t offs
     const size_t within = offset % WINDOW_SIZE;
     struct read_window *window;
 
+    if (reader->thin.disk.kind != DISK_HANDLE_CLOSED) {
+        return thin_snapshot_read(&reader->thin, file, offset, ret_data, size);
+    }
     if (!reader->link) {
-        return file_read_padded(reader->handle.fds[file], offset, ret_data, size);
+        return disk_file_read(reader->handle.fds[file], offset, ret_data, size);
     }
     if (file == STORE_FILE_DATA || within + size > WINDOW_SIZE) {
         return pool_link_read(reader->link, file, offset, ret_data, size) == 0 ? STATUS_OK

@@ -1,4 +1,5 @@
-/* Reads a disk that nobody writes, from any storage. It blocks, and verifies nothing. */
+/* Reads a snapshot or a disk that nobody writes, from any storage. It blocks, and verifies
+ * nothing. */
 #ifndef TCCP_NODEAGENT_DISK_READER_H
 #define TCCP_NODEAGENT_DISK_READER_H
 
@@ -15,6 +16,11 @@ WARN_UNUSED enum status disk_reader_new(const struct disk_handle *handle,
 /* The same for a link that has not been passed on. */
 WARN_UNUSED enum status disk_reader_of_link(struct pool_link *link,
                                             struct disk_reader **ret_reader);
+/* The same for what disk_open_for_backup() has opened: a handle, and the side file of a thin
+ * snapshot or /dev/null. This reader cannot walk, and fails once a thin snapshot has ended. */
+enum { DISK_BACKUP_FD_COUNT = STORE_FILE_COUNT + 1 };
+WARN_UNUSED enum status disk_reader_for_backup(const int fds[DISK_BACKUP_FD_COUNT],
+                                               struct disk_reader **ret_reader);
 /* Accepts NULL. */
 void disk_reader_free(struct disk_reader *reader);
 DEFINE_OWN_POINTER(disk_reader, disk_reader_free)

@@ -21,6 +21,7 @@
 #include "nodeagent/storage/copy_loop.h"
 #include "nodeagent/storage/disk_survey.h"
 #include "nodeagent/storage/storage_mark.h"
+#include "nodeagent/storage/thin_snapshot.h"
 
 #include <time.h>
 
@@ -100,6 +101,12 @@ struct storage_driver {
     WARN_UNUSED enum status (*open_read_only)(const struct disk_place *place, uint64_t number,
                                               struct disk_handle *ret_handle,
                                               struct refusal *ret_refusal);
+    /* Opens a thin snapshot for reading if it is to exist, and otherwise for its cut. It is not
+     * durable, and ends when the disk is opened for writing or restored. Other operations only
+     * remove it. STATUS_NOT_FOUND: there is none. May be NULL. */
+    WARN_UNUSED enum status (*open_thin)(const struct disk_place *place, uint64_t number,
+                                         enum disk_opening opening, struct thin_snapshot *ret_thin,
+                                         struct refusal *ret_refusal);
     /* Takes a snapshot of a disk that nobody writes. A finished one stays as it is, because the
      * disk may have changed since. STATUS_BUSY: another node still has the disk. */
     WARN_UNUSED enum status (*snapshot)(const struct disk_place *place, uint64_t number,
