@@ -93,14 +93,14 @@ void checksummer_free(struct checksummer *checksummer)
 enum status checksummer_new(size_t size, struct checksummer **ret_checksummer)
 {
     struct checksummer *checksummer = malloc(sizeof *checksummer);
+    const EVP_MD *sha = size == SHA512_SIZE ? EVP_sha512() : EVP_sha256();
 
     if (!checksummer) {
         return STATUS_NO_MEMORY;
     }
     *checksummer = (struct checksummer){EVP_MD_CTX_new(), size};
     if (!checksummer->context ||
-        EVP_DigestInit_ex(checksummer->context, size == SHA512_SIZE ? EVP_sha512() : EVP_sha256(),
-                          NULL) != 1) {
+        EVP_DigestInit_ex(checksummer->context, size == MD5_SIZE ? EVP_md5() : sha, NULL) != 1) {
         checksummer_free(checksummer);
         return STATUS_CRYPTO;
     }

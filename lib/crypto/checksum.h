@@ -4,7 +4,7 @@
 
 #include "lib/base/sha256.h"
 
-enum { SHA512_SIZE = 64 };
+enum { MD5_SIZE = 16, SHA512_SIZE = 64 };
 
 struct checksum {
     size_t size; /* SHA256_SIZE or SHA512_SIZE, which tells the algorithm; 0: there is none */
@@ -27,7 +27,7 @@ WARN_UNUSED enum status checksum_find(struct view list, const char *name,
 struct checksummer;
 void checksummer_free(struct checksummer *checksummer);
 DEFINE_OWN_POINTER(checksummer, checksummer_free)
-/* `size` is that of the result. */
+/* `size` is that of the result. MD5_SIZE is only for protocols that demand MD5. */
 WARN_UNUSED enum status checksummer_new(size_t size, struct checksummer **ret_checksummer);
 WARN_UNUSED enum status checksummer_add(struct checksummer *checksummer, struct view data);
 WARN_UNUSED enum status checksummer_finish(struct checksummer *checksummer,

@@ -14,6 +14,7 @@
 
 enum {
     BODY_SIZE_MAX = 16 << 20, /* of a listing */
+    MESSAGE_SIZE = 1024,      /* of an S3 error; a refusal shows its beginning */
     BUFFER_SIZE = 512 * 1024,
     BYTES_PER_S_MIN = 1024,        /* slower is as good as silent */
     PROGRESS_SIZE_MIN = 64 * 1024, /* that renews the patience */
@@ -25,7 +26,6 @@ enum {
 enum {
     CODE_PARTIAL = 206,
     CODE_REDIRECTION = 300,
-    CODE_BAD_REQUEST = 400,
     CODE_UNAUTHORIZED = 401,
     CODE_TIMEOUT = 408,
     CODE_TOO_LARGE = 413,
@@ -104,8 +104,10 @@ static const char *header_of(const struct http_transfer *transfer, const char *n
 static void answer_note(struct http_transfer *transfer)
 {
     struct http_exchange *exchange = transfer->exchange;
+    const char *version = header_of(transfer, "x-amz-version-id");
     curl_off_t length = -1;
 
+    transfer->objects->is_versioned |= *version && strcmp(version, "null") != 0;
     (void)curl_easy_getinfo(transfer->objects->curl, CURLINFO_RESPONSE_CODE, &exchange->code);
     (void)curl_easy_getinfo(transfer->objects->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     exchange->length = length < 0 ? UINT64_MAX : (uint64_t)length;
@@ -324,19 +326,35 @@ static bool login_options_set(const struct objects *objects, struct curl_slist *
                                 header_add(headers, "x-amz-content-sha256: UNSIGNED-PAYLOAD")));
 }
 
+/* S3 signs a colon in a path, as in RGW's TENANT:BUCKET, in its encoded form. libcurl signs the
+ * path as it is. */
+static bool url_set(const struct objects *objects, const struct http_exchange *exchange)
+{
+    const struct image_store *store = objects->config.store;
+    const char *path = strchrnul(strstr(store->url, "//") + 2, '/');
+    const char *end = store->url + (exchange->url_length ?: strlen(store->url));
+    char base[3 * sizeof store->url], *at = base, *url;
+    bool is_set;
+
+    for (const char *from = store->url; from < end; from++) {
+        const bool is_encoded = *from == ':' && from > path && *store->region;
+
+        at += snprintf(at, sizeof "%00", is_encoded ? "%%%02X" : "%c", *from);
+    }
+    url = curl_maprintf("%s/%s%s%s", base, exchange->path, exchange->query ? "?" : "",
+                        exchange->query ?: "");
+    is_set = url && !curl_easy_setopt(objects->curl, CURLOPT_URL, url);
+    curl_free(url);
+    return is_set;
+}
+
 static bool options_set(struct http_transfer *transfer, struct curl_slist **headers)
 {
     const struct http_exchange *exchange = transfer->exchange;
     const struct image_store *store = transfer->objects->config.store;
-    char *url =
-        curl_maprintf("%.*s/%s%s%s", (int)(exchange->url_length ?: strlen(store->url)), store->url,
-                      exchange->path, exchange->query ? "?" : "", exchange->query ?: "");
     CURL *curl = transfer->objects->curl;
-    bool is_set;
 
-    is_set = url && !curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_free(url);
-    return is_set && connection_options_set(transfer) &&
+    return url_set(transfer->objects, exchange) && connection_options_set(transfer) &&
            !curl_easy_setopt(curl, CURLOPT_NOBODY, (long)(strcmp(exchange->method, "HEAD") == 0)) &&
            (!exchange->source || body_options_set(transfer)) &&
            !curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, exchange->method) &&
@@ -374,7 +392,7 @@ static CURLcode attempt_run(struct http_transfer *transfer)
     curl_easy_reset(curl);
     curl_slist_free_all(headers);
     /* A server that refuses an upload may close the connection while it is being sent. */
-    if (exchange->code >= CODE_BAD_REQUEST) {
+    if (exchange->code >= EXCHANGE_BAD_REQUEST) {
         return CURLE_OK;
     }
     if (error == CURLE_SEND_FAIL_REWIND) {
@@ -400,7 +418,7 @@ enum objects_failure objects_failure_of(long http_status)
         return OBJECTS_UNAVAILABLE;
     }
     /* S3 answers 400 for a token that has expired. */
-    return http_status == CODE_BAD_REQUEST || http_status == CODE_UNAUTHORIZED ||
+    return http_status == EXCHANGE_BAD_REQUEST || http_status == CODE_UNAUTHORIZED ||
                    http_status == EXCHANGE_FORBIDDEN
                ? OBJECTS_DENIED
                : OBJECTS_OTHER;
@@ -516,6 +534,7 @@ enum status exchange_run(struct objects *objects, struct http_exchange *exchange
         .objects = objects, .exchange = exchange, .furthest = exchange->present};
     const CURLcode error = attempts_run(&transfer);
 
+    exchange->is_about_backups = objects->config.holds_backups;
     exchange->present = exchange->sink ? transfer.furthest : 0;
     objects->last_failure = failure_of(&transfer, error);
     if (exchange->body.status == STATUS_TOO_LARGE) {
@@ -540,15 +559,21 @@ enum status exchange_run(struct objects *objects, struct http_exchange *exchange
 static const char *meaning_of(const struct http_exchange *exchange)
 {
     static const char region[] = ": the operator has to check image-store-region";
+    static const char own_region[] = ": the bucket is in another region";
     static const char token[] = ": the login's session token is wrong or has expired";
-    static const char *const meanings[][2] = {
+    /* The error's name, its meaning, and any other wording for a bucket that may be an owner's. */
+    static const char *const meanings[][3] = {
         {"RequestTimeTooSkewed", ": this machine's clock and the store's differ too much"},
-        {"AuthorizationHeaderMalformed", region},
-        {"IllegalLocationConstraintException", region},
-        {"InvalidRegion", region},
+        {"AuthorizationHeaderMalformed", region, own_region},
+        {"IllegalLocationConstraintException", region, own_region},
+        {"InvalidRegion", region, own_region},
         {"PermanentRedirect",
-         ": the bucket is in another region than image-store and image-store-region say"},
-        {"NoSuchBucket", ": the bucket that image-store names does not exist"},
+         ": the bucket is in another region than image-store and image-store-region say",
+         ": the bucket is in another region, which has another URL"},
+        {"NoSuchBucket", ": the bucket that image-store names does not exist",
+         ": the bucket does not exist"},
+        {"InvalidObjectState",
+         ": the file is archived, as in Glacier, and has to be restored first"},
         {"ExpiredToken", token},
         {"InvalidToken", token},
         {"InvalidTokenId", token},
@@ -559,16 +584,18 @@ static const char *meaning_of(const struct http_exchange *exchange)
 
     for (size_t i = 0; i < ARRAY_SIZE(meanings); i++) {
         if (strcmp(name.text, meanings[i][0]) == 0) {
-            return meanings[i][1];
+            return exchange->is_about_backups && meanings[i][2] ? meanings[i][2] : meanings[i][1];
         }
     }
     /* S3 does not tell a login that may not list a directory what is missing there. */
-    if (exchange->code == EXCHANGE_FORBIDDEN && exchange->sink && !exchange->is_anonymous) {
+    if (exchange->code == EXCHANGE_FORBIDDEN && exchange->sink && !exchange->is_anonymous &&
+        (!*name.text || strcmp(name.text, "AccessDenied") == 0)) {
         return ": it lacks the file, or the login may not read it";
     }
     if (exchange->code == CODE_UNAUTHORIZED || exchange->code == EXCHANGE_FORBIDDEN) {
-        return exchange->is_anonymous ? ": it is private, so customers and nodes need logins"
-                                      : ": it does not accept the login for that";
+        return exchange->is_anonymous && !exchange->is_about_backups
+                   ? ": it is private, so customers and nodes need logins"
+                   : ": it does not accept the login for that";
     }
     if (exchange->code == CODE_TOO_LARGE) {
         return ": it limits the size of uploads";
@@ -576,7 +603,7 @@ static const char *meaning_of(const struct http_exchange *exchange)
     if (exchange->code == CODE_FULL) {
         return ": it is full";
     }
-    return exchange->code >= CODE_REDIRECTION && exchange->code < CODE_BAD_REQUEST
+    return exchange->code >= CODE_REDIRECTION && exchange->code < EXCHANGE_BAD_REQUEST
                ? ": redirections are not followed"
                : "";
 }
@@ -584,13 +611,17 @@ static const char *meaning_of(const struct http_exchange *exchange)
 enum status exchange_check(const struct http_exchange *exchange, struct refusal *ret_refusal)
 {
     const struct error_name name = error_name_of(exchange);
+    char message[MESSAGE_SIZE];
 
     if (is_success(exchange->code) && !xml_has(exchange_body(exchange), "Error")) {
         return STATUS_OK;
     }
-    return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it answers %s with HTTP status %ld%s%s%s",
+    if (!*name.text || !xml_text(exchange_body(exchange), "Message", sizeof message, message)) {
+        message[0] = '\0';
+    }
+    return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it answers %s with HTTP status %ld%s%s%s%s%s",
                   exchange->method, exchange->code, *name.text ? " " : "", name.text,
-                  meaning_of(exchange));
+                  meaning_of(exchange), *message ? "; its message: " : "", message);
 }
 
 enum status exchange_demand(struct objects *objects, struct http_exchange *exchange,

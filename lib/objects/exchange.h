@@ -6,6 +6,7 @@
 
 enum {
     EXCHANGE_OK = 200,
+    EXCHANGE_BAD_REQUEST = 400,
     EXCHANGE_FORBIDDEN = 403,
     EXCHANGE_NOT_FOUND = 404,
     EXCHANGE_ETAG_SIZE = 128,
@@ -17,6 +18,7 @@ struct objects {
     void *curl; /* keeps the connection from one request to the next */
     enum objects_failure last_failure;
     size_t bucket_length; /* of the part of the store's URL that names an S3 bucket; 0: not known */
+    bool is_versioned, needs_md5; /* as answers have shown */
 };
 
 struct http_exchange {
@@ -34,6 +36,7 @@ struct http_exchange {
     uint64_t present;               /* bytes that the sink has already */
 
     /* The answer. */
+    bool is_about_backups; /* It decides how a refusal is worded. */
     long code;
     uint64_t length; /* its Content-Length; UINT64_MAX: it has none */
     char etag[EXCHANGE_ETAG_SIZE];

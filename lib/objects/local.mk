@@ -8,4 +8,4 @@ lib_objects_libobjects_a_SOURCES = \
 	%D%/webdav.c %D%/webdav.h \
 	%D%/xml.c %D%/xml.h
 lib_objects_libobjects_a_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
-LINK_OBJECTS = lib/objects/libobjects.a $(LINK_BASE) $(CURL_LIBS)
+LINK_OBJECTS = lib/objects/libobjects.a $(LINK_CRYPTO) $(CURL_LIBS)

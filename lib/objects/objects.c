@@ -53,70 +53,92 @@ struct object_source object_source_of_view(struct view *view)
     return (struct object_source){view->size, memory_read, view};
 }
 
+struct entry_search {
+    const char *name;
+    uint64_t size;
+    bool is_found;
+};
+
+static enum status entry_compare(void *argument, const struct object_entry *entry)
+{
+    struct entry_search *search = argument;
+
+    if (!entry->is_directory && strcmp(entry->name, search->name) == 0) {
+        search->size = entry->size;
+        search->is_found = true;
+    }
+    return STATUS_OK;
+}
+
+/* S3 may answer 403 for a missing object as well as for a bad login. A listing tells them apart. */
+static enum status listing_find(struct objects *objects, const char *path, uint64_t *ret_size,
+                                struct refusal *ret_refusal)
+{
+    const char *slash = strrchr(path, '/');
+    struct entry_search search = {.name = slash ? slash + 1 : path};
+    struct object_list list = {.visit = entry_compare, .argument = &search};
+    struct object_path directory;
+
+    (void)snprintf(directory.text, sizeof directory.text, "%.*s", slash ? (int)(slash - path) : 0,
+                   path);
+    TRY(objects_list(objects, directory.text, &list, ret_refusal));
+    *ret_size = search.size;
+    return search.is_found ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
 enum status objects_size(struct objects *objects, const char *path, uint64_t *ret_size,
                          struct refusal *ret_refusal)
 {
     OWN(http_exchange) struct http_exchange head = {.method = "HEAD", .path = path};
 
     TRY(exchange_run(objects, &head, ret_refusal));
+    if (head.code == EXCHANGE_NOT_FOUND) {
+        return STATUS_NOT_FOUND;
+    }
     *ret_size = head.length;
-    return head.code == EXCHANGE_OK ? STATUS_OK : STATUS_NOT_FOUND;
+    return head.code == EXCHANGE_OK ? STATUS_OK
+                                    : listing_find(objects, path, ret_size, ret_refusal);
 }
 
 enum status objects_put(struct objects *objects, const char *path,
                         const struct object_source *source, bool *ret_was_sent,
                         struct refusal *ret_refusal)
 {
-    uint64_t size = 0;
-    const enum status status = objects_size(objects, path, &size, ret_refusal);
+    OWN(http_exchange) struct http_exchange head = {.method = "HEAD", .path = path};
 
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    *ret_was_sent = objects->config.replaces || status != STATUS_OK || size != source->size;
+    /* If this is refused, the upload shows whether the login is at fault. */
+    TRY(exchange_run(objects, &head, ret_refusal));
+    *ret_was_sent =
+        objects->config.replaces || head.code != EXCHANGE_OK || head.length != source->size;
     if (!*ret_was_sent) {
         return STATUS_OK;
     }
     return (is_s3(objects) ? s3_put : webdav_put)(objects, path, source, ret_refusal);
 }
 
-/* S3 answers 403 for a missing object to those who may not list it, so ask with the login. */
-static bool listing_lacks(struct objects *objects, const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    OWN(object_list) struct object_list list = {0};
-    struct object_path directory;
-    struct refusal refusal;
-
-    if (!slash) {
-        return false;
-    }
-    (void)snprintf(directory.text, sizeof directory.text, "%.*s", (int)(slash - path), path);
-    if (objects_list(objects, directory.text, &list, &refusal) != STATUS_OK) {
-        return false;
-    }
-    for (size_t i = 0; i < list.count; i++) {
-        if (strcmp(list.entries[i].name, slash + 1) == 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
 enum status objects_get(struct objects *objects, const char *path, const struct object_sink *sink,
                         struct refusal *ret_refusal)
 {
+    const bool has_login = *objects->config.store->login;
     OWN(http_exchange)
-    struct http_exchange get = {.method = "GET", .path = path, .is_anonymous = true, .sink = sink};
+    struct http_exchange get = {.method = "GET",
+                                .path = path,
+                                .is_anonymous = !has_login || !objects->config.holds_backups,
+                                .sink = sink};
+    bool is_missing;
 
     TRY(exchange_run(objects, &get, ret_refusal));
-    /* The login comes second, because in a public store it may be limited to its own directory. */
-    if (objects->last_failure == OBJECTS_DENIED && *objects->config.store->login) {
+    is_missing = get.code == EXCHANGE_NOT_FOUND && view_contains(exchange_body(&get), "NoSuchKey");
+    /* The login comes second, because in a public store it may be limited to its own directory.
+     * Without it, Ceph's RGW does not even find a tenant's bucket. */
+    if (get.is_anonymous && has_login &&
+        (objects->last_failure == OBJECTS_DENIED || get.code == EXCHANGE_NOT_FOUND)) {
         get.is_anonymous = false;
         TRY(exchange_run(objects, &get, ret_refusal));
     }
     if (get.code == EXCHANGE_NOT_FOUND ||
-        (get.code == EXCHANGE_FORBIDDEN && listing_lacks(objects, path))) {
+        (get.code == EXCHANGE_FORBIDDEN &&
+         (is_missing || listing_find(objects, path, &(uint64_t){0}, NULL) == STATUS_NOT_FOUND))) {
         return STATUS_NOT_FOUND;
     }
     return exchange_check(&get, ret_refusal);
@@ -177,7 +199,7 @@ enum status object_list_add(struct object_list *list, const char *path, uint64_t
     static const char allowed[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._";
     size_t end = strlen(path), start;
-    struct object_entry *entry;
+    struct object_entry entry = {.size = size, .is_directory = is_directory};
 
     end -= end > 0 && path[end - 1] == '/';
     for (start = end; start > 0 && path[start - 1] != '/'; start--) {
@@ -186,20 +208,24 @@ enum status object_list_add(struct object_list *list, const char *path, uint64_t
         strspn(path + start, allowed) != end - start) {
         return STATUS_OK;
     }
+    memcpy(entry.name, path + start, end - start);
+    if (list->visit) {
+        return list->visit(list->argument, &entry);
+    }
     if (list->count == OBJECT_LIST_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it lists more than %d entries",
                       OBJECT_LIST_COUNT_MAX);
     }
     if (list->count % LIST_STEP_COUNT == 0) {
-        entry = reallocarray(list->entries, list->count + LIST_STEP_COUNT, sizeof *entry);
-        if (!entry) {
+        struct object_entry *more =
+            reallocarray(list->entries, list->count + LIST_STEP_COUNT, sizeof *more);
+
+        if (!more) {
             return STATUS_NO_MEMORY;
         }
-        list->entries = entry;
+        list->entries = more;
     }
-    entry = &list->entries[list->count++];
-    *entry = (struct object_entry){.size = size, .is_directory = is_directory};
-    memcpy(entry->name, path + start, end - start);
+    list->entries[list->count++] = entry;
     return STATUS_OK;
 }
 

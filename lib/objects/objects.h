@@ -3,7 +3,9 @@
  *
  * - The store is untrusted. Every answer is bounded, and the caller authenticates what it reads.
  * - The login goes to the store's URL only: no redirection is followed.
- * - No text of the server gets into a refusal, except an S3 error code of letters and digits.
+ * - Of the server's text, a refusal has only an S3 error's code and message, as printable ASCII.
+ * - A refused request is never a missing object. Only a 404 or a successful listing says that.
+ * - No version of an object is ever deleted, so a login needs no right to destroy one.
  * - An object's name determines its content, so one that has the right size is not sent again.
  *
  * All functions refuse with IMAGE_STORE, after repeating what may be a passing failure.
@@ -26,6 +28,7 @@ struct objects_config {
     const char *ca_path;
     unsigned patience_s; /* with a request that gets no further */
     bool replaces;       /* an object that is there is uploaded again */
+    bool holds_backups;  /* It may be an owner's bucket, so no request is anonymous. */
     /* NULL: any address, and the proxy that the environment names. */
     bool (*may_connect)(void *argument, const struct sockaddr *address);
     /* Called at least once a second with the bytes of the object that is under way; false ends the
@@ -75,8 +78,7 @@ WARN_UNUSED enum status objects_get(struct objects *objects, const char *path,
 WARN_UNUSED enum status objects_get_rest(struct objects *objects, const char *path, uint64_t offset,
                                          const struct object_sink *sink,
                                          struct refusal *ret_refusal);
-/* Asks with the login. STATUS_NOT_FOUND, also if the store does not say whether it has the object.
- */
+/* Asks with the login, and lists the directory if that is refused. STATUS_NOT_FOUND. */
 WARN_UNUSED enum status objects_size(struct objects *objects, const char *path, uint64_t *ret_size,
                                      struct refusal *ret_refusal);
 /* Refuses unless the object can be read without the login. */
@@ -88,6 +90,16 @@ WARN_UNUSED enum status objects_remove(struct objects *objects, const char *path
 /* The same for a directory that has no subdirectories, and all in it. */
 WARN_UNUSED enum status objects_remove_directory(struct objects *objects, const char *path,
                                                  struct refusal *ret_refusal);
+
+struct object_prefix {
+    char text[IMAGE_STORE_URL_LENGTH_MAX + 1];
+};
+/* Call it after objects_remove_directory(), whose answers show whether the bucket keeps versions.
+ * STATUS_NOT_FOUND: it does, and no lifecycle rule expires those below the store's URL. A refusal
+ * means that the rules cannot be read. After both, *ret_prefix is the prefix for such a rule. */
+WARN_UNUSED enum status objects_check_versions(struct objects *objects,
+                                               struct object_prefix *ret_prefix,
+                                               struct refusal *ret_refusal);
 
 enum objects_failure { OBJECTS_OTHER, OBJECTS_UNAVAILABLE, OBJECTS_DENIED };
 /* Classifies the outcome of the last request. */
@@ -105,6 +117,10 @@ struct object_entry {
 struct object_list {
     struct object_entry *entries;
     size_t count;
+    /* If set, this gets each entry instead, and OBJECT_LIST_COUNT_MAX does not apply. It may make
+     * other requests. A failure ends the listing with that status. */
+    enum status (*visit)(void *argument, const struct object_entry *entry);
+    void *argument;
 };
 void object_list_free(struct object_list *list);
 DEFINE_OWN_VALUE(object_list, object_list_free)

@@ -1,5 +1,7 @@
 #include "lib/objects/s3.h"
 
+#include "lib/base/arithmetic.h"
+#include "lib/crypto/checksum.h"
 #include "lib/objects/exchange.h"
 #include "lib/objects/xml.h"
 
@@ -11,8 +13,11 @@
 enum {
     PART_SIZE_STEP = 32 << 20, /* bytes; what an interruption costs, up to 312 GiB */
     PART_COUNT_MAX = 10000,    /* S3's limit */
-    PAGE_COUNT_MAX = 100,      /* of a listing; each has up to 1,000 entries */
-    TOKEN_SIZE = 1025,         /* of an upload's id, or a listing's continuation */
+    PAGE_COUNT_MAX = 100,      /* of an upload's parts; each has up to 1,000 */
+    /* That is enough for the files of a backup of the largest disks. */
+    DIRECTORY_PAGE_COUNT_MAX = 10240,
+    MD5_UNASKED_SIZE_MAX = 8 << 20, /* bytes, which are hashed in about 10 ms */
+    TOKEN_SIZE = 1025,              /* of an upload's id, or a listing's continuation */
     COMPLETION_SIZE_MAX = PART_COUNT_MAX * (EXCHANGE_ETAG_SIZE + 100),
 };
 
@@ -46,6 +51,51 @@ static bool is_truncated(const struct http_exchange *page)
 static enum status refuse_answer(const char *what, struct refusal *ret_refusal)
 {
     return refuse(ret_refusal, REFUSAL_IMAGE_STORE, "it does not answer as S3 does: %s", what);
+}
+
+/* --- checksums --- */
+
+static enum status md5_encode(const struct http_exchange *put, char ret_text[BASE64_SIZE(MD5_SIZE)])
+{
+    OWN(checksummer) struct checksummer *checksummer = NULL;
+    uint8_t buffer[64 << 10];
+    struct checksum md5;
+
+    TRY(checksummer_new(MD5_SIZE, &checksummer));
+    for (uint64_t done = 0; done < put->size; done += sizeof buffer) {
+        const size_t size = (size_t)min_u64(put->size - done, sizeof buffer);
+
+        TRY(put->source->read(put->source->argument, put->offset + done, buffer, size));
+        TRY(checksummer_add(checksummer, (struct view){buffer, size}));
+    }
+    TRY(checksummer_finish(checksummer, &md5));
+    base64_encode(checksum_view(&md5), ret_text);
+    return STATUS_OK;
+}
+
+/*
+ * A bucket with Object Lock may demand Content-MD5, the only checksum that all servers know. MD5 is
+ * slower than a fast network, so large bodies get it only once the server has refused one. That
+ * costs a round trip, because libcurl waits for "100 Continue" before it sends such a body.
+ */
+static enum status body_put(struct objects *objects, struct http_exchange *put,
+                            struct refusal *ret_refusal)
+{
+    char header[sizeof "Content-MD5: " + BASE64_SIZE(MD5_SIZE)];
+    enum status status;
+
+    if (!objects->needs_md5 && put->size > MD5_UNASKED_SIZE_MAX) {
+        TRY(exchange_run(objects, put, ret_refusal));
+        if (put->code != EXCHANGE_BAD_REQUEST) {
+            return exchange_check(put, ret_refusal);
+        }
+        objects->needs_md5 = true;
+    }
+    TRY(md5_encode(put, stpcpy(header, "Content-MD5: ")));
+    put->header = header;
+    status = exchange_demand(objects, put, ret_refusal);
+    put->header = NULL;
+    return status;
 }
 
 /* --- requests to the bucket --- */
@@ -146,7 +196,7 @@ static enum status marker_write(struct objects *objects, const char *path, struc
     struct http_exchange put = {
         .method = "PUT", .path = marker.text, .source = &source, .size = source.size};
 
-    return exchange_demand(objects, &put, ret_refusal);
+    return body_put(objects, &put, ret_refusal);
 }
 
 static enum status uploads_ask(struct objects *objects, const char *path,
@@ -339,7 +389,7 @@ static enum status part_send(struct multipart *upload, size_t index, struct refu
                                 .size = part_size_at(upload, index)};
 
     (void)snprintf(query, sizeof query, "partNumber=%zu&uploadId=%s", index + 1, upload->id.text);
-    TRY(exchange_demand(upload->objects, &put, ret_refusal));
+    TRY(body_put(upload->objects, &put, ret_refusal));
     return etag_take(upload, index, put.etag) ? STATUS_OK
                                               : refuse_answer("a part has no ETag", ret_refusal);
 }
@@ -375,7 +425,9 @@ static enum status upload_complete(const struct multipart *upload, struct refusa
         !exchange_finds(upload->objects, upload->path, upload->source->size)) {
         TRY(exchange_check(&post, ret_refusal));
     }
-    return exchange_delete(upload->objects, marker_of(upload->path).text, NULL, ret_refusal);
+    /* The object is complete, even if a lock keeps its marker. */
+    (void)!exchange_delete(upload->objects, marker_of(upload->path).text, NULL, NULL);
+    return STATUS_OK;
 }
 
 static uint64_t divide_up(uint64_t dividend, uint64_t divisor)
@@ -395,7 +447,7 @@ enum status s3_put(struct objects *objects, const char *path, const struct objec
                                 .final_size = exchange_final_size(objects, source)};
 
     if (source->size <= PART_SIZE_STEP) {
-        return exchange_demand(objects, &put, ret_refusal);
+        return body_put(objects, &put, ret_refusal);
     }
     upload.part_size =
         divide_up(source->size, (uint64_t)PART_SIZE_STEP * PART_COUNT_MAX) * PART_SIZE_STEP;
@@ -442,7 +494,7 @@ enum status s3_list(struct objects *objects, const char *directory, struct objec
 {
     char token[TOKEN_SIZE] = "";
 
-    for (unsigned pages = 0; pages < PAGE_COUNT_MAX; pages++) {
+    for (unsigned pages = 0; pages < DIRECTORY_PAGE_COUNT_MAX; pages++) {
         char query[QUERY_SIZE];
         const struct bucket_listing listing = {directory, query, "", "ListBucketResult"};
         OWN(http_exchange) struct http_exchange page = {0};
@@ -468,39 +520,67 @@ enum status s3_list(struct objects *objects, const char *directory, struct objec
     return refuse_answer("a listing has no end", ret_refusal);
 }
 
-/* Removes as many objects as a listing holds. */
-static enum status listed_remove(struct objects *objects, const char *directory, bool *ret_has_more,
-                                 struct refusal *ret_refusal)
+struct directory_removal {
+    struct objects *objects;
+    const char *directory;
+    struct refusal *refusal;
+};
+
+static enum status entry_remove(void *argument, const struct object_entry *entry)
 {
-    OWN(object_list) struct object_list list = {0};
-    const enum status status = s3_list(objects, directory, &list, ret_refusal);
+    const struct directory_removal *removal = argument;
     char path[EXCHANGE_PATH_SIZE + OBJECT_NAME_SIZE];
 
-    *ret_has_more = status == STATUS_REFUSED && list.count == OBJECT_LIST_COUNT_MAX;
-    if (status != STATUS_OK && !*ret_has_more) {
-        return status;
-    }
-    for (size_t i = 0; i < list.count; i++) {
-        (void)snprintf(path, sizeof path, "%s%s", directory, list.entries[i].name);
-        TRY(exchange_delete(objects, path, NULL, ret_refusal));
-    }
-    return STATUS_OK;
+    (void)snprintf(path, sizeof path, "%s%s", removal->directory, entry->name);
+    return exchange_delete(removal->objects, path, NULL, removal->refusal);
 }
 
 enum status s3_remove_directory(struct objects *objects, const char *directory,
                                 struct refusal *ret_refusal)
 {
-    /* That is enough for the parts of a backup of the largest disks. */
-    enum { LISTING_COUNT_MAX = 512 };
-    bool has_more = true;
+    struct directory_removal removal = {objects, directory, ret_refusal};
+    struct object_list list = {.visit = entry_remove, .argument = &removal};
 
     TRY(s3_abort_uploads(objects, directory, ret_refusal));
-    for (unsigned i = 0; has_more; i++) {
-        if (i == LISTING_COUNT_MAX) {
-            return refuse_answer("a listing has no end", ret_refusal);
-        }
-        TRY(listed_remove(objects, directory, &has_more, ret_refusal));
-    }
+    TRY(s3_list(objects, directory, &list, ret_refusal));
     /* Servers that keep objects in a file system list a directory until it is deleted too. */
     return exchange_delete(objects, directory, NULL, ret_refusal);
+}
+
+/* --- versions --- */
+
+static bool rule_expires_versions(struct view rule, const char *prefix)
+{
+    char status[sizeof "Enabled"];
+    struct object_prefix filter = {""};
+
+    return xml_text(rule, "Status", sizeof status, status) && strcmp(status, "Enabled") == 0 &&
+           xml_has(rule, "NoncurrentVersionExpiration") && !xml_has(rule, "Tag") &&
+           !xml_has(rule, "NewerNoncurrentVersions") &&
+           (!xml_has(rule, "Prefix") ||
+            xml_text(rule, "Prefix", sizeof filter.text, filter.text)) &&
+           view_begins_with(view_string(prefix), filter.text);
+}
+
+enum status objects_check_versions(struct objects *objects, struct object_prefix *ret_prefix,
+                                   struct refusal *ret_refusal)
+{
+    OWN(http_exchange)
+    struct http_exchange get = {
+        .method = "GET", .path = "", .query = "lifecycle=", .url_length = objects->bucket_length};
+    struct view rule;
+
+    if (!objects->is_versioned || objects->bucket_length == 0) {
+        return STATUS_OK;
+    }
+    (void)snprintf(ret_prefix->text, sizeof ret_prefix->text, "%.*s", IMAGE_STORE_URL_LENGTH_MAX,
+                   key_of(objects, objects->bucket_length, "").text);
+    TRY(exchange_run(objects, &get, ret_refusal));
+    TRY(get.code == EXCHANGE_NOT_FOUND ? STATUS_NOT_FOUND : exchange_check(&get, ret_refusal));
+    for (struct view rest = exchange_body(&get); xml_next(&rest, "Rule", &rule);) {
+        if (rule_expires_versions(rule, ret_prefix->text)) {
+            return STATUS_OK;
+        }
+    }
+    return STATUS_NOT_FOUND;
 }

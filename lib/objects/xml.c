@@ -75,8 +75,8 @@ static uint8_t character_take(struct reader *text)
     static const struct {
         const char *reference;
         uint8_t character;
-    } references[] = {{"&quot;", '"'},  {"&#34;", '"'}, {"&#x22;", '"'}, {"&amp;", '&'},
-                      {"&apos;", '\''}, {"&lt;", '<'},  {"&gt;", '>'}};
+    } references[] = {{"&quot;", '"'},  {"&#34;", '"'},  {"&#x22;", '"'}, {"&amp;", '&'},
+                      {"&apos;", '\''}, {"&#39;", '\''}, {"&lt;", '<'},   {"&gt;", '>'}};
     uint8_t byte;
 
     for (size_t i = 0; i < ARRAY_SIZE(references); i++) {

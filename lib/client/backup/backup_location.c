@@ -119,7 +119,12 @@ static enum status local_list(const char *path, struct object_list *list,
                                : refuse(ret_refusal, REFUSAL_IMAGE_STORE, "%s", strerror(errno));
     }
     while (status == STATUS_OK && (entry = readdir(listing))) {
-        status = object_list_add(list, entry->d_name, 0, false, ret_refusal);
+        struct stat file;
+
+        if (fstatat(dirfd(listing), entry->d_name, &file, 0) == 0) {
+            status = object_list_add(list, entry->d_name, (uint64_t)file.st_size,
+                                     S_ISDIR(file.st_mode), ret_refusal);
+        }
     }
     (void)closedir(listing);
     return status;

@@ -57,6 +57,7 @@ enum status store_client_connect(struct store_client *store)
                                                  .ca = bytes_view(&store->ca),
                                                  .patience_s = PATIENCE_S,
                                                  .replaces = store->replaces,
+                                                 .holds_backups = !store->session,
                                                  .on_progress = on_progress,
                                                  .on_retry = on_retry,
                                                  .renew_login = store->session ? renew_login : NULL,

@@ -27,6 +27,7 @@ enum {
 enum {
     HTTP_OK = 200,
     HTTP_PARTIAL_CONTENT = 206,
+    HTTP_NOT_FOUND = 404,
     HTTP_RANGE_NOT_SATISFIABLE = 416,
 };
 #define PROTOCOLS "http,https"
@@ -168,6 +169,15 @@ static bool range_is_as_asked(const struct download *download)
            view_begins_with(view_string(header->value), expected);
 }
 
+/* Ceph's RGW does not find a tenant's bucket without a login. */
+static bool may_hide_file(const struct download *download, long code)
+{
+    struct curl_header *header;
+
+    return code == HTTP_NOT_FOUND && curl_easy_header(download->curl, "x-amz-request-id", 0,
+                                                      CURLH_HEADER, -1, &header) == CURLHE_OK;
+}
+
 static void answer_examine(struct download *download)
 {
     const bool asked_range = download->present > 0 && !download->avoids_range;
@@ -191,7 +201,8 @@ static void answer_examine(struct download *download)
         download->avoids_range = true;
         attempt_end(download, OUTCOME_AGAIN, "the server does not send the rest");
     } else {
-        const enum objects_failure failure = objects_failure_of(code);
+        const enum objects_failure failure =
+            may_hide_file(download, code) ? OBJECTS_DENIED : objects_failure_of(code);
         const bool may_pass = failure == OBJECTS_UNAVAILABLE;
         curl_off_t retry_after_s = 0;
 

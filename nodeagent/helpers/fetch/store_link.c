@@ -62,6 +62,7 @@ enum status store_link_open(struct store_link *link)
                                           .ca_path =
                                               link->ca.size > 0 ? NULL : link->order->ca_path,
                                           .patience_s = link->order->patience_s,
+                                          .holds_backups = link->title != NULL,
                                           .may_connect = may_connect,
                                           .on_progress = on_progress,
                                           .on_retry = on_retry,

@@ -148,6 +148,7 @@ tests_unit_nodeagent_migration_test_migration_log_LDADD = tests/support/libnette
 
 UNIT_FETCH = \
 	tests/unit/lib/objects/test_objects \
+	tests/unit/lib/objects/test_s3 \
 	tests/unit/nodeagent/fetch/test_download \
 	tests/unit/nodeagent/fetch/test_fetch_filter \
 	tests/unit/nodeagent/fetch/test_reach \
@@ -156,6 +157,7 @@ UNIT_FETCH = \
 check_PROGRAMS += $(UNIT_FETCH)
 TESTS += $(UNIT_FETCH)
 tests_unit_lib_objects_test_objects_LDADD = $(LINK_OBJECTS) $(LINK_IMAGE_PLACE)
+tests_unit_lib_objects_test_s3_LDADD = $(LINK_OBJECTS) $(LINK_TEST)
 tests_unit_nodeagent_fetch_test_download_LDADD = $(LINK_IMAGE_PLACE)
 tests_unit_nodeagent_fetch_test_fetch_filter_SOURCES = nodeagent/helpers/fetch/fetch_filter.c \
 	%D%/fetch/test_fetch_filter.c
