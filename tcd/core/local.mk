@@ -10,6 +10,9 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/codec/command_wire.c \
 	%D%/codec/digest.c %D%/codec/digest.h \
 	%D%/disk/pool_moves.c %D%/disk/pool_moves.h \
+	%D%/disk/backup_places.c %D%/disk/backup_places.h \
+	%D%/disk/backup_retention.c %D%/disk/backup_retention.h \
+	%D%/disk/backup_schedules.c \
 	%D%/disk/detached_moves.c %D%/disk/detached_moves.h \
 	%D%/disk/disk_erasure.c %D%/disk/disk_erasure.h \
 	%D%/disk/disk_heirs.c %D%/disk/disk_heirs.h \
@@ -21,6 +24,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/disk/vm_backups.c %D%/disk/vm_backups.h \
 	%D%/disk/disk_waits.c \
 	%D%/disk/disks.c %D%/disk/disks.h \
+	%D%/clock.c %D%/clock.h \
 	%D%/cluster/documents.c %D%/cluster/documents.h \
 	%D%/codec/fields.c %D%/codec/fields.h \
 	%D%/vm/cpus.c %D%/vm/cpus.h \

@@ -6,6 +6,7 @@
 #define TCCP_CORE_RECORDS_H
 
 #include "lib/owners/owner_table.h"
+#include "tcd/core/clock.h"
 #include "tcd/core/codec/command.h"
 
 /* The epoch to which the state was handed over, and what its first command needs. */
@@ -443,6 +444,13 @@ struct kept_backup {
     uint64_t stored_size; /* bytes, without the image */
     bool is_full;
     uint32_t place; /* its number */
+    /* The rest is zero below LEVEL_STEADY_CLOCK; see backup_retention.h. */
+    struct moment began;
+    uint64_t lag_s;          /* by how much the date had fallen behind the steady clock, in total */
+    uint64_t spared_until_s; /* steady; 0 unless a change of the plan has dropped it */
+    bool was_requested;
+    bool is_authenticated; /* Its blocks were authenticated as they were uploaded. */
+    bool is_damaged;       /* The destination has lost or changed a part of it. */
 };
 
 struct expired_backup {
@@ -463,8 +471,9 @@ struct backup_place {
 };
 
 struct backup_attempt {
-    uint64_t time_s;  /* 0: none is under way */
-    uint64_t answers; /* the last request from before it began */
+    uint64_t time_s;     /* 0: none is under way */
+    struct moment began; /* zero below LEVEL_STEADY_CLOCK */
+    uint64_t answers;    /* the last request from before it began */
     uint32_t disk_count;
     uint64_t cut_generation; /* at which its first snapshot was taken; 0: none was yet */
     bool is_interrupted;     /* It has to start again, which does not count as a failure. */
@@ -482,7 +491,8 @@ struct vm_backups {
     unsigned earlier_count;
     struct backup_place *earlier; /* the oldest first */
     struct bytes predecessors;    /* sealed under K_VM (backup_lineage.h) */
-    uint64_t planned_at_s;
+    uint64_t planned_at_s;        /* steady */
+    uint32_t reported_problem;    /* the enum backup_problem of the last event */
     unsigned kept_count, expired_count, base_count;
     struct kept_backup *kept;       /* the oldest first */
     struct expired_backup *expired; /* and failed ones: their files are to be removed */
@@ -493,7 +503,7 @@ struct vm_backups {
     uint64_t requested, answered; /* These count the owners' requests. */
     bool wants_full;
     uint32_t failure_count; /* since the last success */
-    uint64_t failed_at_s;
+    uint64_t failed_at_s;   /* steady */
     char failure[CORE_DETAIL_LENGTH_MAX + 1];
 };
 

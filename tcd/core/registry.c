@@ -277,6 +277,9 @@ static enum refusal_code level_raise(struct registry *registry, const struct com
         registry->audit_salt = command->level_raised.audit_salt;
         registry->audit_linked_from = registry->audit.size;
     }
+    if (registry->level == LEVEL_STEADY_CLOCK) {
+        registry->clock.now = (struct moment){registry->time_s, registry->time_s};
+    }
     audit_begin(registry);
     audit_number(registry, "level", registry->level);
     return REFUSAL_NONE;
@@ -340,6 +343,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_LABELED] = labels_change,
     [COMMAND_VM_BACKUP_SCHEDULED] = vm_backups_schedule,
     [COMMAND_VM_BACKUP_REQUESTED] = vm_backups_request,
+    [COMMAND_VM_BACKUPS_REVIEWED] = vm_backups_review,
     [COMMAND_VM_BACKUP_BEGUN] = vm_backups_begin,
     [COMMAND_VM_BACKUP_MADE] = vm_backups_made,
     [COMMAND_VM_BACKUP_FAILED] = vm_backups_failed,
@@ -496,8 +500,9 @@ static void begin(struct registry *registry, const struct command *command)
     registry->refusal_detail[0] = '\0';
     registry->item_count = 0;
     audit_clear(registry);
-    if (command->time_s > registry->time_s) {
-        registry->time_s = command->time_s;
+    registry->time_s = max_u64(registry->time_s, command->time_s);
+    if (registry->level >= LEVEL_STEADY_CLOCK) {
+        state_clock_advance(&registry->clock, (struct moment){command->time_s, command->steady_s});
     }
     digest_begin(registry);
 }
@@ -586,6 +591,13 @@ struct digest registry_digest(const struct registry *registry)
 uint64_t registry_time_s(const struct registry *registry)
 {
     return registry->time_s;
+}
+
+struct moment registry_now(const struct registry *registry)
+{
+    return registry->level >= LEVEL_STEADY_CLOCK
+               ? registry->clock.now
+               : (struct moment){registry->time_s, registry->time_s};
 }
 
 uint64_t registry_tombstone_horizon_s(const struct registry *registry)

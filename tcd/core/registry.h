@@ -71,6 +71,8 @@ uint64_t registry_revision(const struct registry *registry);
 struct digest registry_digest(const struct registry *registry);
 /* The greatest time that a command carried, seconds. For records; decides nothing. */
 uint64_t registry_time_s(const struct registry *registry);
+/* The clocks as of the latest command. A leader that is not applying one uses consensus_now(). */
+struct moment registry_now(const struct registry *registry);
 /* Tickets that expired before are refused: the tombstones of their VMs are gone. */
 uint64_t registry_tombstone_horizon_s(const struct registry *registry);
 /* The audit log's size and peaks. */

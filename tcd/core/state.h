@@ -11,7 +11,8 @@ struct registry {
     uint32_t level;
     uint64_t revision;
     struct digest digest;
-    uint64_t time_s;
+    uint64_t time_s; /* the greatest date; use registry_now() instead */
+    struct state_clock clock;
     struct merkle_frontier audit;
     struct digest audit_salt;
     uint64_t audit_linked_from, audit_last_purge;

@@ -2,6 +2,7 @@
 #include "tcd/core/cluster/rotation.h"
 
 #include "lib/perimeter/era.h"
+#include "lib/transport/timer.h"
 
 bool consensus_is_in_its_era(const struct consensus *consensus)
 {
@@ -48,7 +49,19 @@ const struct in_force *consensus_documents(const struct consensus *consensus)
     return applied && consensus_leader(consensus) != 0 ? applied : consensus->kept;
 }
 
+struct moment consensus_now(const struct consensus *consensus)
+{
+    const uint64_t date_s = time_wall_s();
+
+    return (struct moment){date_s, consensus->calls->steady_s(consensus) ?: date_s};
+}
+
 /* --- the calls of a real member --- */
+
+static uint64_t call_steady_s(const struct consensus *consensus)
+{
+    return machine_steady_s(consensus->machine);
+}
 
 static const struct registry *call_registry(const struct consensus *consensus)
 {
@@ -77,6 +90,7 @@ static void call_propose(const struct consensus *consensus, struct command *comm
         done(argument, STATUS_NOT_LEADER, NULL);
         return;
     }
+    command->steady_s = machine_steady_s(consensus->machine);
     propose(consensus->replica, command, done, argument);
 }
 
@@ -109,6 +123,7 @@ const struct consensus_calls *consensus_raft_calls(void)
     static const struct consensus_calls calls = {
         .registry = call_registry,
         .in_force = call_in_force,
+        .steady_s = call_steady_s,
         .is_leader = call_is_leader,
         .leader = call_leader,
         .propose = call_propose,

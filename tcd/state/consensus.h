@@ -21,6 +21,7 @@ struct consensus;
 struct consensus_calls {
     const struct registry *(*registry)(const struct consensus *consensus);
     struct in_force *(*in_force)(const struct consensus *consensus);
+    uint64_t (*steady_s)(const struct consensus *consensus);
     bool (*is_leader)(const struct consensus *consensus);
     uint64_t (*leader)(const struct consensus *consensus);
     void (*propose)(const struct consensus *consensus, struct command *command, proposal_done done,
@@ -97,6 +98,8 @@ static inline void consensus_statistics(const struct consensus *consensus,
     consensus->calls->statistics(consensus, ret_statistics);
 }
 
+/* The clocks that a command would carry now. Below LEVEL_STEADY_CLOCK, both are the date. */
+struct moment consensus_now(const struct consensus *consensus);
 /* False between the order of a recovery and its commit. */
 bool consensus_is_in_its_era(const struct consensus *consensus);
 /* This member has stopped for a successor, and only serves its final state and audit log. */

@@ -1,6 +1,7 @@
 #include "tcd/state/machine.h"
 
 #include "lib/base/log.h"
+#include "lib/transport/timer.h"
 #include "tcd/state/machine_snapshot.h"
 
 #include <stdlib.h>
@@ -12,7 +13,8 @@ struct machine {
     struct registry *registry;
     struct in_force *in_force;
     bool halted;
-    unsigned failed_children; /* For machine_snapshot_take(). */
+    unsigned failed_children;     /* For machine_snapshot_take(). */
+    uint64_t anchor_s, anchor_ms; /* The steady clock showed the one at that time_boot_ms(). */
     /* Of the command that is being applied. */
     struct merkle_frontier audit_before;
     const struct outcome *outcome; /* NULL between commands */
@@ -51,6 +53,21 @@ const struct registry *machine_registry(const struct machine *machine)
 struct in_force *machine_in_force(const struct machine *machine)
 {
     return machine->in_force;
+}
+
+uint64_t machine_steady_s(const struct machine *machine)
+{
+    return registry_level(machine->registry) >= LEVEL_STEADY_CLOCK
+               ? machine->anchor_s + (time_boot_ms() - machine->anchor_ms) / 1000
+               : 0;
+}
+
+/* A member follows the leader's clock even where that has lost time, or else the clock would jump
+ * when this member is elected. */
+static void anchor_set(struct machine *machine)
+{
+    machine->anchor_s = registry_now(machine->registry).steady_s;
+    machine->anchor_ms = time_boot_ms();
 }
 
 static void halt(struct machine *machine, const char *reason, const char *detail)
@@ -167,6 +184,9 @@ static void apply(void *context, struct view bytes, void *proposer_slot)
     if (machine->halted) {
         return;
     }
+    if (!slot || command.steady_s == 0) {
+        anchor_set(machine);
+    }
     machine->outcome = &outcome;
     machine->callbacks.on_applied(machine->callbacks.argument, &command, &outcome);
     if (slot) {
@@ -202,6 +222,7 @@ static enum status restore(void *context, struct view bytes)
     TRY(registry_restore(bytes, &registry));
     registry_free(machine->registry);
     machine->registry = registry;
+    anchor_set(machine);
     take_in_force(machine, registry_time_s(registry));
     if (machine->halted) {
         return STATUS_UNTRUSTED;

@@ -39,6 +39,8 @@ void machine_free(struct machine *machine);
 DEFINE_OWN_POINTER(machine, machine_free)
 
 const struct registry *machine_registry(const struct machine *machine);
+/* The steady clock now, also if no command has come for a while; 0 below its level. */
+uint64_t machine_steady_s(const struct machine *machine);
 /* NULL before a perimeter was adopted. */
 struct in_force *machine_in_force(const struct machine *machine);
 /* Inclusion proof of the log's last leaf, in the tree that it completed: to be asked for while the

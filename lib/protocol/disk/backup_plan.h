@@ -16,6 +16,31 @@ enum {
     BACKUP_HERITAGE_SIZE_MAX = BACKUP_DESTINATION_SIZE_MAX + BACKUP_PREDECESSORS_SIZE_MAX + 64,
 };
 
+enum backup_period { BACKUP_DAILY, BACKUP_WEEKLY, BACKUP_MONTHLY, BACKUP_PERIOD_COUNT };
+
+/* Why a backup is kept. These values are sent, and each period has the bit of its number. */
+enum backup_reason {
+    BACKUP_KEPT_DAILY = 1 << BACKUP_DAILY,
+    BACKUP_KEPT_WEEKLY = 1 << BACKUP_WEEKLY,
+    BACKUP_KEPT_MONTHLY = 1 << BACKUP_MONTHLY,
+    BACKUP_KEPT_LAST = 1 << 3,
+    BACKUP_KEPT_GOOD = 1 << 4,   /* It is the last one that is authenticated and undamaged. */
+    BACKUP_KEPT_BASE = 1 << 5,   /* A kept backup continues it. */
+    BACKUP_KEPT_SPARED = 1 << 6, /* A change of the plan has dropped it less than a day ago. */
+};
+
+/* Why a schedule needs attention. These values are stored and sent. */
+enum backup_problem {
+    BACKUP_CURRENT,
+    BACKUP_NEEDS_DESTINATION,
+    BACKUP_NEEDS_POLICY,
+    BACKUP_NEEDS_UPGRADE,
+    BACKUP_NEEDS_START,
+    BACKUP_FAILED,
+    BACKUP_OVERDUE,
+    BACKUP_PROBLEM_COUNT
+};
+
 struct backup_plan {
     uint32_t interval_s; /* 0: only on request */
     uint32_t offset_s;   /* Backups are due when the time modulo the interval is this. */
@@ -23,6 +48,7 @@ struct backup_plan {
     uint32_t full_every; /* the length of a chain */
     /* The SHA-256 of the owner's URL, or the key id whose directory in the image store is used. */
     struct digest place;
+    uint32_t keep_periods[BACKUP_PERIOD_COUNT]; /* one backup for each of so many */
 };
 
 static inline bool backup_plan_is_valid(const struct backup_plan *plan)

@@ -134,6 +134,7 @@
     X(VM_BACKUP_MADE, "vm-backup-made", RESTS_GENERATION, 0)                                       \
     X(VM_BACKUP_FAILED, "vm-backup-failed", RESTS_GENERATION, 0)                                   \
     X(VM_BACKUP_REMOVED, "vm-backup-removed", RESTS_GENERATION, 0)                                 \
+    X(VM_BACKUPS_REVIEWED, "vm-backups-reviewed", RESTS_GENERATION, 0)                             \
     X(DISK_INHERITED, "disk-inherited", RESTS_REGISTRATION, 0)                                     \
     X(DISK_FOUND, "disk-found", RESTS_REGISTRATION, 0)                                             \
     X(DISK_LOCATED, "disk-located", RESTS_REGISTRATION, 0)                                         \
@@ -508,9 +509,9 @@ struct disk_refusal {
 
 struct command {
     enum command_kind kind;
-    uint64_t time_s;
-    uint64_t session, number; /* 0, 0: nobody's request */
-    struct digest actor;      /* key id of the user who asked; zero: the coordinator itself */
+    uint64_t time_s, steady_s; /* the proposer's two clocks; see tcd/core/clock.h */
+    uint64_t session, number;  /* 0, 0: nobody's request */
+    struct digest actor;       /* key id of the user who asked; zero: the coordinator itself */
     struct rests rests;
     struct digest digest; /* SHA-256 of the command's bytes; command_decode() sets it */
     uint32_t level;       /* the lowest at which all of it exists; command_decode() sets it */
@@ -703,6 +704,8 @@ struct command {
             struct digest vm;              /* first */
             struct backup_plan plan;       /* SCHEDULED */
             struct view destination;       /* SCHEDULED */
+            bool deletes_at_once;          /* SCHEDULED */
+            uint32_t problem;              /* REVIEWED */
             bool keeps_destination;        /* SCHEDULED: neither that nor the plan's place counts */
             struct digest salt;            /* SCHEDULED, BEGUN */
             struct digest forgotten_place; /* SCHEDULED */

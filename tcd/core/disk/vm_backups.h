@@ -30,6 +30,7 @@ static inline bool vm_backups_are_planned(const struct vm *vm)
 
 /* When the next attempt is to begin, which may be in the past, or BACKUP_NEVER. */
 uint64_t vm_backups_due_s(const struct vm *vm);
+bool vm_backups_are_due(const struct vm *vm, struct moment now);
 bool vm_backups_are_overdue(const struct vm *vm, uint64_t now_s);
 /* Why no attempt can begin now, or NULL. It may look at all nodes. */
 const char *vm_backups_obstacle(const struct registry *registry, const struct vm *vm);
@@ -53,10 +54,16 @@ struct attempt_disks vm_backups_disks(const struct vm *vm);
 
 enum refusal_code vm_backups_schedule(struct registry *registry, const struct command *command);
 enum refusal_code vm_backups_request(struct registry *registry, const struct command *command);
+enum refusal_code vm_backups_review(struct registry *registry, const struct command *command);
 enum refusal_code vm_backups_begin(struct registry *registry, const struct command *command);
 enum refusal_code vm_backups_made(struct registry *registry, const struct command *command);
 enum refusal_code vm_backups_failed(struct registry *registry, const struct command *command);
 enum refusal_code vm_backups_removed(struct registry *registry, const struct command *command);
+
+/* Where the disk's next increment continues, or NULL. */
+struct backup_base *vm_backups_base(const struct vm *vm, const struct disk *disk);
+/* Forgets the plan and the backups, and removes the snapshots of an attempt. */
+void vm_backups_drop(struct registry *registry, struct vm *vm);
 
 /* Whether the attempt under way has asked for this snapshot. */
 bool vm_backups_own(const struct disk *disk, const struct vm_snapshot *snapshot);

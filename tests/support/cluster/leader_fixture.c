@@ -23,6 +23,11 @@ static struct in_force *call_in_force(const struct consensus *consensus)
     return leader_of(consensus)->in_force;
 }
 
+static uint64_t call_steady_s(const struct consensus *consensus)
+{
+    return leader_of(consensus)->steady_s;
+}
+
 static bool call_is_leader(const struct consensus *consensus)
 {
     return !leader_of(consensus)->follows;
@@ -94,6 +99,7 @@ static void call_statistics(UNUSED const struct consensus *consensus,
 static const struct consensus_calls calls = {
     .registry = call_registry,
     .in_force = call_in_force,
+    .steady_s = call_steady_s,
     .is_leader = call_is_leader,
     .leader = call_leader,
     .propose = call_propose,

@@ -33,6 +33,7 @@ struct leader {
 
     /* What a test may change at any time. */
     bool follows, nodes_are_away;
+    uint64_t steady_s;  /* 0: the steady clock is the date. */
     size_t queued_size; /* on each node's connection */
     struct in_force *in_force;
 

@@ -106,6 +106,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_BACKUP_MADE] = "generation",
     [COMMAND_VM_BACKUP_FAILED] = "generation",
     [COMMAND_VM_BACKUP_REMOVED] = "generation",
+    [COMMAND_VM_BACKUPS_REVIEWED] = "generation",
     [COMMAND_DISK_ADDED] = "generation",
     [COMMAND_DISK_ATTACHED] = "generation",
     [COMMAND_ATTACH_FAILED] = "registration generation",
@@ -200,9 +201,9 @@ static struct command make_of_suspension(struct fixture *fixture, enum command_k
 
 static struct command make_of_backup(struct fixture *fixture, enum command_kind kind)
 {
-    static const enum command_kind steps[] = {COMMAND_VM_BACKUP_SCHEDULED,
-                                              COMMAND_VM_BACKUP_REQUESTED, COMMAND_VM_BACKUP_BEGUN,
-                                              COMMAND_VM_BACKUP_FAILED, COMMAND_VM_BACKUP_REMOVED};
+    static const enum command_kind steps[] = {
+        COMMAND_VM_BACKUP_SCHEDULED, COMMAND_VM_BACKUP_REQUESTED, COMMAND_VM_BACKUP_BEGUN,
+        COMMAND_VM_BACKUP_FAILED,    COMMAND_VM_BACKUP_REMOVED,   COMMAND_VM_BACKUPS_REVIEWED};
     const enum command_kind last = kind == COMMAND_VM_BACKUP_MADE ? COMMAND_VM_BACKUP_FAILED : kind;
 
     fixture_add_guests(fixture);
@@ -659,6 +660,7 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_VM_BACKUP_MADE:
     case COMMAND_VM_BACKUP_FAILED:
     case COMMAND_VM_BACKUP_REMOVED:
+    case COMMAND_VM_BACKUPS_REVIEWED:
         command = make_of_backup(fixture, kind);
         break;
     case COMMAND_DISK_ADDED:
