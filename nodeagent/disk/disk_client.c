@@ -210,6 +210,12 @@ void disk_client_mark(struct disk_client *client, uint64_t number, disk_on_answe
         argument);
 }
 
+void disk_client_thin(struct disk_client *client, int side_fd, disk_on_answer on_answer,
+                      void *argument)
+{
+    ask(client, (struct disk_request){.kind = DISK_REQUEST_THIN}, &side_fd, on_answer, argument);
+}
+
 void disk_client_add(struct disk_client *client, uint64_t number, const int files[STORE_FILE_COUNT],
                      disk_on_answer on_answer, void *argument)
 {

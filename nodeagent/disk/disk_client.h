@@ -109,6 +109,11 @@ void disk_client_copy(struct disk_client *client, const int files[STORE_FILE_COU
  * snapshot with this number. */
 void disk_client_mark(struct disk_client *client, uint64_t number, disk_on_answer on_answer,
                       void *argument);
+/* The same for a thin snapshot with this side file. From its cut on it is no copy any more: the
+ * store maintains it until it ends, or until the next is cut. An older tccp-disk answers
+ * STATUS_MALFORMED. */
+void disk_client_thin(struct disk_client *client, int side_fd, disk_on_answer on_answer,
+                      void *argument);
 
 /*
  * A disk that moves, as a copy like the above. At either end: the files of each snapshot that goes

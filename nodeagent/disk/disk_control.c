@@ -68,7 +68,8 @@ unsigned disk_request_fd_count(enum disk_request_kind kind)
     if (kind == DISK_REQUEST_SETUP) {
         return DISK_SETUP_FD_COUNT;
     }
-    if (kind == DISK_REQUEST_MEMORY_SAVE || kind == DISK_REQUEST_MEMORY_LOAD) {
+    if (kind == DISK_REQUEST_MEMORY_SAVE || kind == DISK_REQUEST_MEMORY_LOAD ||
+        kind == DISK_REQUEST_THIN) {
         return 1;
     }
     if (kind == DISK_REQUEST_COPY || kind == DISK_REQUEST_ADD) {
@@ -101,7 +102,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_MARK ||
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_THIN ||
         kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }

@@ -47,6 +47,7 @@ enum disk_request_kind {
     DISK_REQUEST_MEMORY_DROP,
     DISK_REQUEST_RUN_EPHEMERAL,
     DISK_REQUEST_MARK,
+    DISK_REQUEST_THIN,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);

@@ -244,9 +244,9 @@ void disk_restore_follow(struct attached_disk *disk);
 /* VM_ACTION_SNAPSHOT. */
 void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task);
 /* DISK_JOB_MAKE_FILES is done. The files are there with STATUS_OK, and stay the caller's. They are
- * NULL if the storage cuts snapshots itself. */
+ * NULL if the storage cuts snapshots itself, and have a side file only if the task is thin. */
 void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
-                         const struct refusal *refusal, const struct disk_handle *files);
+                         const struct refusal *refusal, const struct thin_snapshot *files);
 /* Gives up a snapshot that is being taken, if its number is below `bound`. */
 void disk_snapshot_drop(struct attached_disk *disk, uint64_t bound);
 void disk_snapshot_free(struct attached_disk *disk);

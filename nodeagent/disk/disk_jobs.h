@@ -60,6 +60,7 @@ struct disk_task {
     uint64_t generation, number;
     uint64_t first;                  /* A removal covers the exports from this one to `number`. */
     unsigned joint_count;            /* of a snapshot, as in a VmCommand */
+    bool is_thin;                    /* A thin snapshot will do. */
     struct disposal_grounds grounds; /* of an erasure or a collection */
     struct disk_order order;         /* A removal spares the exports of its snapshots. */
 };

@@ -207,6 +207,7 @@ bool disk_service_command(struct disk_service *service, const struct digest *vm,
     }
     task.place.storage = disk_service_storage(service, task.order.storage);
     task.is_shared = task.order.storage[0] != '\0';
+    task.is_thin = command->is_thin && task.place.storage && task.place.storage->driver->open_thin;
     if (command->action == ACTION(DISK)) {
         if (set && record->state != RECORD_ENDING) {
             disk_set_command(set, command->generation, &task.order, &data);

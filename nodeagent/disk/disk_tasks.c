@@ -8,7 +8,7 @@
 
 struct file_job {
     struct disk_job job;
-    struct disk_handle files;
+    struct thin_snapshot files; /* For a copy, `disk` is its files, and there is no side file. */
 };
 
 struct pool_move_job {
@@ -92,12 +92,17 @@ static enum status snapshot_work(struct disk_job *job)
 {
     const struct disk_task *task = &job->task;
     const struct storage_driver *driver = disk_driver(&task->place);
+    OWN(thin_snapshot) struct thin_snapshot thin = {0};
     struct disk_handle files = {0};
 
     /* A disk that was never opened may have no files, and is what empty ones hold. */
     if (task->order.state.writer == 0) {
         TRY(driver->open(&task->place, 0, DISK_FILES_ANY, &files, &job->refusal));
         disk_handle_close(&files);
+    } else if (task->is_thin) {
+        /* A repeated order writes the same header again, and so disturbs no reader. */
+        TRY(driver->open_thin(&task->place, task->number, DISK_FILES_ANY, &thin, &job->refusal));
+        return thin_snapshot_cut(&thin);
     }
     return driver->snapshot(&task->place, task->number, &job->copying, &job->refusal);
 }
@@ -116,9 +121,15 @@ static void snapshot_report(struct disk_job *job, enum disk_job_outcome outcome)
 
 static enum status files_work(struct disk_job *job)
 {
-    return disk_driver(&job->task.place)
-        ->open(&job->task.place, job->task.number, DISK_FILES_NEW, &((struct file_job *)job)->files,
-               &job->refusal);
+    const struct disk_task *task = &job->task;
+    const struct storage_driver *driver = disk_driver(&task->place);
+    struct thin_snapshot *files = &((struct file_job *)job)->files;
+
+    if (task->is_thin) {
+        return driver->open_thin(&task->place, task->number, DISK_FILES_NEW, files, &job->refusal);
+    }
+    files->side_fd = -1;
+    return driver->open(&task->place, task->number, DISK_FILES_NEW, &files->disk, &job->refusal);
 }
 
 static void files_report(struct disk_job *job, enum disk_job_outcome outcome)
@@ -135,7 +146,7 @@ static void files_report(struct disk_job *job, enum disk_job_outcome outcome)
 
 static void files_release(struct disk_job *job)
 {
-    disk_handle_close(&((struct file_job *)job)->files);
+    thin_snapshot_close(&((struct file_job *)job)->files);
 }
 
 /* --- moves into a pool --- */

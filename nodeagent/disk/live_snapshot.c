@@ -28,6 +28,7 @@ struct live_snapshot {
     struct disk_state state; /* once it is taken */
     enum status failure;
     struct refusal refusal;
+    bool needs_copies; /* Its tccp-disk is too old for thin snapshots. */
 };
 
 static void snapshot_report(struct attached_disk *disk)
@@ -180,6 +181,22 @@ static void on_looked(void *argument, const struct disk_answer *answer)
     }
 }
 
+/* A backup can read a copy under the same number just as well. */
+static void on_thin_begun(void *argument, const struct disk_answer *answer)
+{
+    struct attached_disk *disk = argument;
+    struct live_snapshot *snapshot = disk->snapshot;
+    const struct disk_task task = snapshot->task;
+
+    if (answer->status != STATUS_MALFORMED) {
+        on_looked(disk, answer);
+    } else if (--snapshot->asked == 0 && goes_on(disk, SNAPSHOT_PHASE_COPYING)) {
+        snapshot->needs_copies = true;
+        snapshot->task.number = 0;
+        disk_snapshot_take(disk, &task);
+    }
+}
+
 static void on_timer(void *argument)
 {
     struct attached_disk *disk = argument;
@@ -191,7 +208,7 @@ static void on_timer(void *argument)
 }
 
 void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum status status,
-                         const struct refusal *refusal, const struct disk_handle *files)
+                         const struct refusal *refusal, const struct thin_snapshot *files)
 {
     struct live_snapshot *snapshot = disk->snapshot;
 
@@ -210,8 +227,10 @@ void disk_snapshot_begin(struct attached_disk *disk, uint64_t number, enum statu
     disk_client_ask(disk->store, DISK_REQUEST_CANCEL, NULL, NULL);
     if (!files) {
         disk_client_mark(disk->store, number, on_looked, disk);
+    } else if (snapshot->task.is_thin) {
+        disk_client_thin(disk->store, files->side_fd, on_thin_begun, disk);
     } else {
-        disk_client_copy(disk->store, files->fds, on_looked, disk);
+        disk_client_copy(disk->store, files->disk.fds, on_looked, disk);
     }
 }
 
@@ -234,6 +253,7 @@ void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task
 {
     struct live_snapshot *snapshot =
         store_serves(disk, task->generation) ? snapshot_of(disk) : NULL;
+    struct disk_task taken = *task;
 
     if (!snapshot || task->number < snapshot->task.number) {
         return;
@@ -245,12 +265,13 @@ void disk_snapshot_take(struct attached_disk *disk, const struct disk_task *task
         return;
     }
     disk_snapshot_drop(disk, task->number);
+    taken.is_thin &= !snapshot->needs_copies;
     if (disk->set->storage && disk->set->storage->driver->cuts_snapshots) {
-        snapshot->task = *task;
+        snapshot->task = taken;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
         disk_snapshot_begin(disk, task->number, STATUS_OK, &(struct refusal){0}, NULL);
-    } else if (disk_task_start(disk->set->service, DISK_JOB_MAKE_FILES, task)) {
-        snapshot->task = *task;
+    } else if (disk_task_start(disk->set->service, DISK_JOB_MAKE_FILES, &taken)) {
+        snapshot->task = taken;
         snapshot->phase = SNAPSHOT_PHASE_OPENING;
     }
 }

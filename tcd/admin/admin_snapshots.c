@@ -4,6 +4,7 @@
 
 #include "lib/base/protobuf.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/reconcile/disk/blank_disks.h"
@@ -197,6 +198,9 @@ static enum status foresee_restore(const struct disk *disk, const char *name,
 
     if (!snapshot) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "it has no snapshot named %s", name);
+    }
+    if (snapshot->is_thin) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE, THIN_SNAPSHOT_REFUSAL);
     }
     if (snapshot->status == SNAPSHOT_FAILED) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE, "the snapshot has failed");

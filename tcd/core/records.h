@@ -232,6 +232,7 @@ struct vm_snapshot {
     uint64_t size;   /* bytes: the disk's, when it was asked for */
     uint64_t time_s; /* since when it has its status */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it failed */
+    bool is_thin;                            /* See thin_backups.h. */
 };
 
 /* Of a disk (disk_snapshots.h); all zeroes until the first is asked for. */
@@ -502,6 +503,7 @@ struct vm_backups {
     uint64_t last_s;              /* the name of the last attempt */
     uint64_t requested, answered; /* These count the owners' requests. */
     bool wants_full;
+    bool needs_copies;      /* The last attempt has lost its thin snapshots. */
     uint32_t failure_count; /* since the last success */
     uint64_t failed_at_s;   /* steady */
     char failure[CORE_DETAIL_LENGTH_MAX + 1];

@@ -1,5 +1,7 @@
 #include "nodeagent/helpers/disk/disk_copier.h"
 
+#include "lib/base/descriptor.h"
+
 #include <poll.h>
 
 /* Bytes of a copy that may wait for a sync, during which the guest waits. */
@@ -14,6 +16,7 @@ static void let_go(struct disk_copier *copier)
 {
     copier->cut_number = 0;
     copier->is_cutting = false;
+    fd_close(&copier->next_thin.side_fd);
     if (copier->mirror) {
         disk_mirror_free(TAKE(copier->mirror));
         disk_files_close(&copier->target);
@@ -51,6 +54,62 @@ static void outcome_keep(struct disk_copier *copier, enum status status)
     }
 }
 
+/* --- the thin snapshot --- */
+
+void disk_copier_close(struct disk_copier *copier)
+{
+    fd_close(&copier->thin.side_fd);
+}
+
+/* If even this fails, the backup fails when it authenticates the blocks. */
+static void thin_end(struct disk_copier *copier, enum status why)
+{
+    if (copier->thin.side_fd >= 0) {
+        (void)!thin_snapshot_end(copier->thin.side_fd);
+        fd_close(&copier->thin.side_fd);
+        copier->thin_failure = why == STATUS_CLOSED ? STATUS_OK : why;
+    }
+}
+
+/* This reads past the queue, which cannot hold a write to a block that is not preserved yet. */
+static void thin_preserve(struct disk_copier *copier, enum store_file file, uint64_t offset,
+                          size_t size)
+{
+    const enum status status = copier->thin.side_fd >= 0
+                                   ? thin_snapshot_preserve(&copier->thin, file, offset, size)
+                                   : STATUS_OK;
+
+    if (status != STATUS_OK) {
+        thin_end(copier, status);
+    }
+}
+
+enum status disk_copier_thin(struct disk_copier *copier, int side_fd)
+{
+    if (disk_files_can_cut(copier->cargo.own)) {
+        return STATUS_MALFORMED;
+    }
+    if (is_active(copier)) {
+        return STATUS_BUSY;
+    }
+    copier->next_thin = (struct thin_snapshot){.disk = disk_handle_received(copier->cargo.own->fds),
+                                               .side_fd = side_fd};
+    copier->copy = (struct disk_copy){.state = DISK_COPY_IN_STEP};
+    return STATUS_OK;
+}
+
+static enum status thin_cut(struct disk_copier *copier)
+{
+    const struct store_files files = disk_files_calls(copier->cargo.own);
+
+    thin_end(copier, STATUS_CLOSED);
+    TRY(files.drain(files.argument));
+    TRY(thin_snapshot_cut(&copier->next_thin));
+    copier->thin = copier->next_thin;
+    copier->next_thin.side_fd = -1;
+    return STATUS_OK;
+}
+
 /* --- the store's side --- */
 
 static struct store_files own_calls(const struct disk_copier *copier)
@@ -73,8 +132,15 @@ static enum status files_write(void *argument, enum store_file file, uint64_t of
     struct disk_mirror *mirror =
         copier->sender ? disk_sender_own_mirror(copier->sender) : copier->mirror;
     const struct store_files files = own_calls(copier);
-    const enum status status = files.write(files.argument, file, offset, data, size);
+    enum status status;
 
+    thin_preserve(copier, file, offset, size);
+    status = files.write(files.argument, file, offset, data, size);
+    /* The guest needs the space more than a backup does. */
+    if (status == STATUS_FULL && copier->thin.side_fd >= 0) {
+        thin_end(copier, status);
+        status = files.write(files.argument, file, offset, data, size);
+    }
     if (mirror && status == STATUS_OK) {
         outcome_keep(copier, disk_mirror_write(mirror, file, offset, (struct view){data, size}));
     } else if (mirror) {
@@ -127,6 +193,7 @@ static void files_punch(void *argument, uint64_t offset, size_t size)
 {
     const struct store_files files = own_calls(argument);
 
+    thin_preserve(argument, STORE_FILE_DATA, offset, size);
     files.punch(files.argument, offset, size);
 }
 
@@ -148,7 +215,7 @@ static void files_unlock(void *argument)
 
 struct store_files disk_copier_init(struct disk_copier *copier, struct disk_files *files)
 {
-    *copier = (struct disk_copier){.cargo.own = files};
+    *copier = (struct disk_copier){.cargo.own = files, .next_thin.side_fd = -1, .thin.side_fd = -1};
     return (struct store_files){files_read,     files_write,   files_sync,  copier,
                                 files_drain,    files_foresee, files_punch, files_sync_begin,
                                 files_sync_end, files_lock,    files_unlock};
@@ -202,7 +269,8 @@ enum status disk_copier_mark(struct disk_copier *copier, uint64_t number)
 
 bool disk_copier_may_cut(const struct disk_copier *copier)
 {
-    return (copier->mirror || copier->cut_number != 0) && copier->copy.state == DISK_COPY_IN_STEP;
+    return (copier->mirror || copier->cut_number != 0 || copier->next_thin.side_fd >= 0) &&
+           copier->copy.state == DISK_COPY_IN_STEP;
 }
 
 void disk_copier_cut_begin(struct disk_copier *copier)
@@ -219,6 +287,8 @@ enum status disk_copier_cut_end(struct disk_copier *copier)
         outcome_keep(copier, disk_files_cut_end(copier->cargo.own));
     } else if (copier->mirror) {
         outcome_keep(copier, disk_files_settle(&copier->target));
+    } else if (copier->next_thin.side_fd >= 0) {
+        outcome_keep(copier, thin_cut(copier));
     }
     if (copier->copy.state == DISK_COPY_FAILED) {
         return copier->copy.failure;
@@ -261,6 +331,7 @@ enum status disk_copier_send(struct disk_copier *copier, int fd, struct view key
         return STATUS_BUSY;
     }
     TRY(channel_open(copier, fd, key, SIDE_SOURCE));
+    thin_end(copier, STATUS_CLOSED);
     outcome_keep(copier,
                  disk_sender_new(copier->channel, &copier->cargo, &copier->copy, &copier->sender));
     return STATUS_OK;

@@ -18,7 +18,7 @@ static const int allowed_calls[] = {
     SCMP_SYS(sendmsg),
     /* its files */
     SCMP_SYS(pread64), SCMP_SYS(pwrite64), SCMP_SYS(fdatasync), SCMP_SYS(close),
-    SCMP_SYS(lseek), SCMP_SYS(fstat), SCMP_SYS(fstatfs),
+    SCMP_SYS(lseek), SCMP_SYS(fstat), SCMP_SYS(fstatfs), SCMP_SYS(ftruncate),
     SCMP_SYS(io_setup), SCMP_SYS(io_submit), SCMP_SYS(io_getevents), SCMP_SYS(io_destroy),
     SCMP_SYS(eventfd2), SCMP_SYS(read),
 };

@@ -263,6 +263,9 @@ static enum status copy_begin(struct disk_unit *unit, const struct disk_request 
         return disk_copier_send(copier, fds[0], request->key);
     }
     disk_layer_settle(unit->layer);
+    if (request->kind == DISK_REQUEST_THIN) {
+        return disk_copier_thin(copier, fds[0]);
+    }
     return request->kind == DISK_REQUEST_MARK ? disk_copier_mark(copier, request->number)
                                               : disk_copier_copy(copier, fds);
 }
@@ -326,6 +329,7 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
         return STATUS_OK;
     case DISK_REQUEST_COPY:
     case DISK_REQUEST_MARK:
+    case DISK_REQUEST_THIN:
     case DISK_REQUEST_ADD:
     case DISK_REQUEST_SEND:
     case DISK_REQUEST_RECEIVE:
@@ -399,6 +403,10 @@ static void copy_failure_log(struct disk_unit *unit)
                   status_text(copy->failure));
     }
     unit->logged_copy = copy->state;
+    if (unit->copier.thin_failure != STATUS_OK) {
+        log_event(LOG_WARNING, "disk-copy-failed", "%s error=\"%s\"", unit->name,
+                  status_text(TAKE(unit->copier.thin_failure)));
+    }
 }
 
 /* Returns the shorter of `timeout_ms` and the time until space is to be freed; -1 is for ever. */
@@ -545,6 +553,7 @@ enum status disk_unit_end(struct disk_unit *unit)
     file_error_log(unit);
     disk_tpm_free(unit->tpm);
     disk_layer_free(unit->layer);
+    disk_copier_close(&unit->copier);
     disk_files_close(&unit->files);
     free(unit);
     return status;

@@ -1108,7 +1108,8 @@ static LAYOUT(disk_snapshot, struct vm_snapshot,
     OPTIONAL_PART(state, state, disk_state, disk_state_is_empty),
     VALUE(size, size),
     VALUE(time_s, time_s),
-    TEXT(detail, detail));
+    TEXT(detail, detail),
+    VALUE(is_thin, is_thin));
 
 static LAYOUT(deleted_snapshot, struct deleted_snapshot,
     VALUE_IN(number, number, 1, UINT64_MAX));
@@ -1227,6 +1228,7 @@ static LAYOUT(vm_backups_record, struct vm_backups,
     VALUE(requested, requested),
     VALUE(answered, answered),
     VALUE(wants_full, wants_full),
+    VALUE(needs_copies, needs_copies),
     VALUE(failure_count, failure_count),
     VALUE(failed_at_s, failed_at_s),
     TEXT(failure, failure));

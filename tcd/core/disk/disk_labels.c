@@ -49,7 +49,7 @@ void disk_label_of(const struct disk *disk, struct disk_label *ret_label)
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
         const struct vm_snapshot *item = &disk->snapshots.items[i];
 
-        if (item->status == SNAPSHOT_READY) {
+        if (item->status == SNAPSHOT_READY && !item->is_thin) {
             ret_label->snapshots[ret_label->snapshot_count++] = (struct label_snapshot){
                 item->name, item->number, item->state, item->size, item->time_s};
         }

@@ -10,6 +10,7 @@
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/vms.h"
@@ -72,7 +73,8 @@ uint64_t disk_footprint(const struct disk *disk)
     uint64_t size = disk->size + (disk->is_data ? 0 : disk->vm->suspension.size);
 
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
-        if (disk->snapshots.items[i].status != SNAPSHOT_FAILED) {
+        if (disk->snapshots.items[i].status != SNAPSHOT_FAILED &&
+            !disk->snapshots.items[i].is_thin) {
             size += disk->snapshots.items[i].size;
         }
     }
@@ -335,10 +337,14 @@ static bool may_exceed_quota(const struct registry *registry, const struct disk 
     return registry_level(registry) >= LEVEL_EXPORT_QUOTA && is_for_export(name);
 }
 
+enum snapshot_purpose { FOR_OWNER, FOR_BACKUP, FOR_THIN_BACKUP };
+
 /* Of disks of one VM, which are all different. */
 static enum refusal_code check_requests(struct registry *registry, struct disk *const *disks,
-                                        unsigned count, const char *name, bool is_for_backup)
+                                        unsigned count, const char *name,
+                                        enum snapshot_purpose purpose)
 {
+    const bool is_for_backup = purpose != FOR_OWNER;
     uint64_t snapshot_count = registry->disk_snapshot_count, size = 0;
     bool is_exempt = true;
 
@@ -360,12 +366,15 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
         size += disks[i]->size;
         is_exempt &= is_for_backup || may_exceed_quota(registry, disks[i], name);
     }
+    if (purpose == FOR_THIN_BACKUP) {
+        return REFUSAL_NONE;
+    }
     return is_exempt ? disk_check_node_space(registry, disks[0]->vm, size)
                      : disk_check_space(registry, disks[0]->vm, size);
 }
 
 static const struct vm_snapshot *request(struct registry *registry, struct disk *disk,
-                                         const struct core_name *name)
+                                         const struct core_name *name, bool is_thin)
 {
     struct vm_snapshot *snapshot = find_named(disk, name->text);
 
@@ -376,7 +385,8 @@ static const struct vm_snapshot *request(struct registry *registry, struct disk 
     snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = *name,
                                                                   .status = SNAPSHOT_WANTED,
                                                                   .size = disk->size,
-                                                                  .time_s = registry->time_s});
+                                                                  .time_s = registry->time_s,
+                                                                  .is_thin = is_thin});
     disk_count(registry, disk);
     attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
     return snapshot;
@@ -387,8 +397,8 @@ enum refusal_code snapshot_request(struct registry *registry, const struct comma
     struct disk *disk = disk_of_command(registry, command);
 
     TRY_VERDICT(disk_check_owners_word(registry, command));
-    TRY_VERDICT(check_requests(registry, &disk, 1, command->vm.snapshot.text, false));
-    snapshot_note(registry, disk, request(registry, disk, &command->vm.snapshot));
+    TRY_VERDICT(check_requests(registry, &disk, 1, command->vm.snapshot.text, FOR_OWNER));
+    snapshot_note(registry, disk, request(registry, disk, &command->vm.snapshot, false));
     return REFUSAL_NONE;
 }
 
@@ -430,19 +440,21 @@ enum refusal_code snapshots_request(struct registry *registry, const struct comm
     struct disk *disks[DISK_SLOT_COUNT] = {0};
 
     TRY_VERDICT(find_joint(registry, command, disks));
-    TRY_VERDICT(check_requests(registry, disks, count, command->vm.snapshot.text, false));
+    TRY_VERDICT(check_requests(registry, disks, count, command->vm.snapshot.text, FOR_OWNER));
     for (unsigned i = 0; i < count; i++) {
-        snapshot_note(registry, disks[i], request(registry, disks[i], &command->vm.snapshot));
+        snapshot_note(registry, disks[i],
+                      request(registry, disks[i], &command->vm.snapshot, false));
     }
     return REFUSAL_NONE;
 }
 
 enum refusal_code snapshots_request_for_backup(struct registry *registry, struct vm *vm,
-                                               const struct core_name *name)
+                                               const struct core_name *name, bool is_thin)
 {
-    TRY_VERDICT(check_requests(registry, vm->disks, vm->disk_count, name->text, true));
+    TRY_VERDICT(check_requests(registry, vm->disks, vm->disk_count, name->text,
+                               is_thin ? FOR_THIN_BACKUP : FOR_BACKUP));
     for (unsigned i = 0; i < vm->disk_count; i++) {
-        (void)request(registry, vm->disks[i], name);
+        (void)request(registry, vm->disks[i], name, is_thin);
     }
     return REFUSAL_NONE;
 }
@@ -699,6 +711,9 @@ static enum refusal_code check_restore(struct registry *registry, struct disk *d
     if (!snapshot) {
         return refuse_unnamed(registry);
     }
+    if (snapshot->is_thin) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE, THIN_SNAPSHOT_REFUSAL);
+    }
     if (snapshot->status != SNAPSHOT_READY) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the snapshot %s",
                             snapshot->status == SNAPSHOT_WANTED ? "is not taken yet"
@@ -869,7 +884,8 @@ static bool restore_is_consistent(const struct disk *disk)
     if (disk->snapshots.restore == 0) {
         return former->writer == 0 && !former->closed;
     }
-    return snapshot && snapshot->status == SNAPSHOT_READY && !find_wanted(disk) &&
+    return snapshot && snapshot->status == SNAPSHOT_READY && !snapshot->is_thin &&
+           !find_wanted(disk) &&
            (!disk->vm ||
             ((vm_has_ended(disk->vm) || disk->vm->disk.is_opening) && !disk->vm->peer_complete));
 }

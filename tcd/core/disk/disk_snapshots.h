@@ -1,6 +1,7 @@
 /*
  * Snapshots of persistent disks (docs/internals/disk-protocol.md, "Snapshots"): each is a whole
- * copy of the disk's files under a number, and the state in which that copy opens.
+ * copy of the disk's files under a number, and the state in which that copy opens. A backup's may
+ * be thin instead (thin_backups.h).
  *
  * A number stands for one attempt of one node at one generation, and is never given again. So
  * whoever is late writes to files that never count, and files below the number that is being taken
@@ -60,7 +61,7 @@ enum refusal_code restore_cancel(struct registry *registry, const struct command
 enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command);
 /* Asks for one of each disk, outside the quota. It writes no leaf, and neither does the next. */
 enum refusal_code snapshots_request_for_backup(struct registry *registry, struct vm *vm,
-                                               const struct core_name *name);
+                                               const struct core_name *name, bool is_thin);
 void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_snapshot *snapshot);
 /* For what has to wait for the wanted one. */
 enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk);

@@ -18,14 +18,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct disk_order disk_order_of(const struct disk *disk)
+static struct disk_order order_of(const struct disk *disk, bool lists_thin)
 {
     const struct vm_snapshots *snapshots = &disk->snapshots;
     struct disk_order order = {.state = disk->state, .size = disk->size};
 
     memcpy(order.storage, disk->storage, sizeof order.storage);
     for (unsigned i = 0; i < snapshots->count; i++) {
-        if (snapshots->items[i].status == SNAPSHOT_READY) {
+        if (snapshots->items[i].status == SNAPSHOT_READY &&
+            (lists_thin || !snapshots->items[i].is_thin)) {
             order.snapshots[order.snapshot_count++] = snapshots->items[i].number;
         }
     }
@@ -36,6 +37,16 @@ struct disk_order disk_order_of(const struct disk *disk)
         order.memory_size = max_u64(disk->vm->memory_size, disk->vm->suspension.largest_size);
     }
     return order;
+}
+
+struct disk_order disk_order_of(const struct disk *disk)
+{
+    return order_of(disk, false);
+}
+
+struct disk_order disk_order_for_collection(const struct disk *disk)
+{
+    return order_of(disk, true);
 }
 
 /* --- states --- */

@@ -19,6 +19,8 @@ const struct disk *registry_disk(const struct registry *registry, const struct d
 
 /* What a node is told of a disk that lasts. */
 struct disk_order disk_order_of(const struct disk *disk);
+/* The same with its thin snapshots, for a node that is to remove all that is not listed. */
+struct disk_order disk_order_for_collection(const struct disk *disk);
 /* Would a store that was told the remembered state have opened this one? */
 bool disk_may_open_as(const struct disk *disk, const struct disk_state *opened);
 /* Does this DISKS_OPENED of a start name each of the VM's disks, and so? */

@@ -10,6 +10,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/vms.h"
 
@@ -103,6 +104,7 @@ enum refusal_code pool_move_apply(struct registry *registry, const struct comman
     if (command->vm.move_number != pool_move_number(registry, vm)) {
         return state_refuse(registry, REFUSAL_GENERATION, "its disks have changed since the copy");
     }
+    thin_backups_interrupt(vm);
     storage = node_find(registry, vm->disk.node)->host.storage;
     for (unsigned i = 0; i < vm->disk_count; i++) {
         disk_move_to_storage(registry, vm->disks[i], storage);

@@ -6,6 +6,7 @@
 #include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/vm/vms.h"
 
 #include <inttypes.h>
@@ -163,7 +164,8 @@ enum refusal_code vm_backups_begin(struct registry *registry, const struct comma
     all_snapshots_drop(registry, vm);
     backups->last_s = time_s;
     /* A refusal would be seen by nobody, and the leader would repeat the command at once. */
-    if (snapshots_request_for_backup(registry, vm, &name) != REFUSAL_NONE) {
+    if (snapshots_request_for_backup(registry, vm, &name, thin_backups_choose(registry, vm)) !=
+        REFUSAL_NONE) {
         failure_record(registry, backups, backups->requested, registry->refusal_detail);
         registry->refusal_detail[0] = '\0';
         vm_note_aside(registry, vm);

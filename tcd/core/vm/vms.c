@@ -6,6 +6,7 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/tenant/accounts.h"
@@ -418,6 +419,7 @@ void vm_note_aside(struct registry *registry, const struct vm *vm)
 
 void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state)
 {
+    thin_backups_note_decision(vm, state);
     vm->generation = state_number_after(registry, vm->generation);
     snapshots_begin_anew(registry, vm);
     vm_note(registry, vm, state);

@@ -93,6 +93,7 @@ struct disk_command {
     uint64_t generation, number;
     Tccp__VmAction action;
     unsigned joint_count;
+    bool is_thin;
     const struct disk *disk; /* NULL: none */
     struct second_disk_orders seconds;
     const struct image_store *store;      /* NULL: none */
@@ -125,6 +126,7 @@ static enum status send_command(struct reconcile_context *context, const struct 
     message.action = command->action;
     message.number = command->number;
     message.joint_count = command->joint_count;
+    message.is_thin = command->is_thin;
     message.transfer = command->offer;
     if (command->disk && command->action != ACTION(TRANSFER)) {
         message.deleted = command->disk->is_to_erase && !leftover_on(command->disk, node->id);
@@ -132,7 +134,8 @@ static enum status send_command(struct reconcile_context *context, const struct 
         message.keep_newer = command->is_stale;
     }
     if (command->disk) {
-        order = disk_order_of(command->disk);
+        order = command->action == ACTION(TIDY) ? disk_order_for_collection(command->disk)
+                                                : disk_order_of(command->disk);
         if (command->is_stale) {
             order.state = (struct disk_state){.writer = command->obsolete_writer};
         }
@@ -197,8 +200,10 @@ void disk_commands_order(struct reconcile_context *context, const struct disk *d
 
     if (job->kind == JOB_SNAPSHOT) {
         command.joint_count = snapshot_joint_count(disk);
+        command.is_thin = snapshot_wanted(disk)->is_thin;
     } else if (job->kind == JOB_COLLECT) {
         command.snapshots = &disk->snapshots;
+        command.seconds.at[0].order = disk_order_for_collection(disk);
     }
     (void)send_command(context, node, &command);
 }

@@ -31,7 +31,8 @@ static const struct vm_snapshot *find_ready(const struct disk *disk, uint64_t nu
 {
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
         if (disk->snapshots.items[i].number == number &&
-            disk->snapshots.items[i].status == SNAPSHOT_READY) {
+            disk->snapshots.items[i].status == SNAPSHOT_READY &&
+            !disk->snapshots.items[i].is_thin) {
             return &disk->snapshots.items[i];
         }
     }
