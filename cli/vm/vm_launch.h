@@ -34,8 +34,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
     {"key-file", 0, "FILE",                                                                        \
      "write the backup's key to this file (default: vm.key in the backup's directory)"}
 #define BUCKET_OPTIONS                                                                             \
-    {"region", 0, "REGION", "the bucket's S3 region (default: the server speaks WebDAV)"},         \
-    {"login-file", 0, "FILE", "the file with the bucket's login, as ACCESS-KEY:SECRET-KEY"},       \
+    {"region", 0, "REGION", "the bucket's S3 region (default: the login file's; without one, WebDAV)"},         \
+    {"login-file", 0, "FILE", "the bucket's login: KEY:SECRET, AWS's credentials file or CSV, or a .env file"},       \
     {"ca", 0, "FILE", "trust this CA for the bucket's server (default: the system's)"}
 #define BACKUP_SOURCE_OPTIONS                                                                      \
     {"from", 0, "URL|DIR",                                                                         \

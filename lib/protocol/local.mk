@@ -74,6 +74,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/second_disk_order.h \
 	%D%/image/image_manifest.c %D%/image/image_manifest.h \
 	%D%/image/image_store.c %D%/image/image_store.h \
+	%D%/image/login_file.c %D%/image/login_file.h \
 	%D%/order/launch_order.c %D%/order/launch_order.h \
 	%D%/vm/launch_policy.c %D%/vm/launch_policy.h \
 	%D%/order/launch_proof.c %D%/order/launch_proof.h \

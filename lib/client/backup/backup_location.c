@@ -1,10 +1,11 @@
 #include "lib/client/backup/backup_location.h"
 
 #include "lib/base/descriptor.h"
-#include "lib/base/plain_text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_work.h"
+#include "lib/protocol/image/login_file.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* --- what the user names --- */
@@ -12,23 +13,21 @@
 static enum exit_code login_load(const struct client_context *client, const char *path,
                                  struct image_store *store)
 {
-    OWN(secret) struct secret file = {0};
-    OWN(secret) struct secret text = {0};
+    OWN(wiped_bytes) struct bytes file = {0}, text = {0};
     struct text_error error;
-    struct view login;
 
-    CLIENT_TRY(file_load_secret(client, path, &file));
-    if (plain_text_decode_secret(secret_view(&file), &text, &error) != STATUS_OK) {
+    if (strcmp(path, "-") != 0 && !file_exists(path)) {
+        return client_fail_errno(client, "open",
+                                 "the login file (its name is not shown, in case it is the "
+                                 "login itself)");
+    }
+    CLIENT_TRY(file_load(client, path, LOGIN_FILE_SIZE_MAX, &file));
+    if (plain_text_decode(bytes_view(&file), &text, &error) != STATUS_OK ||
+        login_file_parse((char *)text.data, getenv("AWS_PROFILE") ?: "", store, &error) !=
+            STATUS_OK) {
         return client_fail_text(client, path, &error);
     }
-    for (login = secret_view(&text); login.size > 0 && login.data[login.size - 1] <= ' ';) {
-        login.size--;
-    }
-    return login.size > 0 && image_store_set_login(store, login)
-               ? EXIT_DONE
-               : client_fail(client, EXIT_FAILED,
-                             "write the login as one line ACCESS-KEY:SECRET-KEY",
-                             "%s does not hold a login", path);
+    return EXIT_DONE;
 }
 
 enum exit_code backup_destination_load(const struct client_context *client,

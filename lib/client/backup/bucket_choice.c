@@ -2,27 +2,72 @@
 
 #include "lib/crypto/entropy.h"
 
-/* This finds a wrong URL, CA or login now, and not in the night. */
+void bucket_versions_report(struct backup_location *location)
+{
+    struct object_prefix prefix;
+    struct refusal refusal;
+    const enum status status = objects_check_versions(location->store.objects, &prefix, &refusal);
+
+    if (status == STATUS_NOT_FOUND || status == STATUS_REFUSED) {
+        client_alert(location->store.client, "bucket-keeps-versions",
+                     "the bucket keeps versions, so removed backups free their space only with a "
+                     "lifecycle rule; %s: {\"Status\":\"Enabled\",\"Filter\":{\"Prefix\":\"%s\"},"
+                     "\"NoncurrentVersionExpiration\":{\"NoncurrentDays\":30},"
+                     "\"Expiration\":{\"ExpiredObjectDeleteMarker\":true}}",
+                     status == STATUS_NOT_FOUND
+                         ? "add this one"
+                         : "the login cannot read its rules, so check that it has one like this",
+                     prefix.text);
+    }
+}
+
+static enum exit_code test_file_check(struct backup_location *location, const char *path,
+                                      struct view written)
+{
+    uint8_t room[SHA256_SIZE];
+    struct refusal refusal;
+    struct view content;
+    enum status status = backup_location_read(location, path, &(struct bytes){room, sizeof room},
+                                              &content, &refusal);
+
+    if (status == STATUS_NOT_FOUND || status == STATUS_TOO_LARGE ||
+        (status == STATUS_OK && !view_equal(content, written))) {
+        status = refuse(&refusal, REFUSAL_IMAGE_STORE, "it does not return the file as written");
+    }
+    return backup_location_report(location, "read back", path, status, &refusal);
+}
+
+/* This finds a wrong URL, CA or login now, and not in the night. The file's name is random, because
+ * a lock may have kept the file of an earlier test. */
 static enum exit_code bucket_try(struct backup_location *location, const struct digest *vm)
 {
     const struct phrase directory = phrase_of("test-%s", hex_short(digest_view(vm)).text);
-    const struct phrase path = phrase_of("%s/file", directory.text);
-    struct view content = view_string("tccpctl tests whether it can write here.\n");
+    uint8_t random[SHA256_SIZE];
+    struct view content = VIEW_OF_ARRAY(random);
     const struct object_source source = object_source_of_view(&content);
     struct objects *objects = location->store.objects;
     OWN(object_list) struct object_list list = {0};
     struct refusal refusal;
+    struct phrase path;
+    enum exit_code checked;
     enum status status;
 
+    entropy_fill(random, sizeof random);
+    path = phrase_of("%s/%s", directory.text, hex_short(content).text);
     CLIENT_TRY(backup_location_report(
         location, "list", "", backup_location_list(location, "", &list, &refusal), &refusal));
     CLIENT_TRY(backup_location_report(
         location, "write to", "",
         objects_put(objects, path.text, &source, &(bool){false}, &refusal), &refusal));
+    checked = test_file_check(location, path.text, content);
     status = objects_remove_directory(objects, directory.text, &refusal);
+    CLIENT_TRY(checked);
+    bucket_versions_report(location);
     if (status == STATUS_REFUSED) {
         client_alert(location->store.client, "backups-not-removed",
-                     "the login cannot delete files, so no backup will expire: %s", refusal.detail);
+                     "the login cannot delete files, or the bucket locks them, so expired backups "
+                     "stay until that changes: %s",
+                     refusal.detail);
         return EXIT_DONE;
     }
     return backup_location_report(location, "remove", directory.text, status, &refusal);

@@ -9,5 +9,7 @@
 enum exit_code bucket_choose(const struct client_context *client, const struct owned_vm *vm,
                              const struct bucket_options *options, struct digest *ret_place,
                              struct bytes *ret_box);
+/* Call it after a removal. Warns if the bucket keeps what was removed for ever. */
+void bucket_versions_report(struct backup_location *location);
 
 #endif

@@ -9,6 +9,7 @@ UNIT_PROTOCOL_VM = \
 	%D%/test_owner_list \
 	%D%/test_image_manifest \
 	%D%/test_inputs \
+	%D%/test_login_file \
 	%D%/test_launch_order \
 	%D%/test_launch_proof \
 	%D%/test_rescue_boot \
@@ -29,6 +30,7 @@ tests_unit_lib_protocol_test_image_manifest_LDADD = $(LINK_PROTOCOL) $(LINK_TEST
 tests_unit_lib_protocol_test_evidence_transfer_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_health_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_inputs_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_unit_lib_protocol_test_login_file_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_problems_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_launch_order_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_launch_proof_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
