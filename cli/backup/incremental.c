@@ -9,6 +9,7 @@
 #include "lib/base/message.h"
 #include "lib/client/backup/backup_restore.h"
 #include "lib/client/backup/backup_schedule.h"
+#include "lib/client/backup/bucket_choice.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
 
@@ -383,6 +384,7 @@ static enum exit_code delete_run(struct cli *cli)
     CLI_TRY(confirm(cli, "Delete all %zu backups in %s, and make no more there", catalog->count,
                     backup_location_show(&catalog->location, catalog->directory.text).text));
     CLI_TRY(backup_catalog_delete(&command.catalog));
+    bucket_versions_report(&command.catalog.location);
     value_set_string(object, "name", catalog->vm.name);
     value_set_hex(object, "vm", digest_view(&catalog->vm.id));
     value_set_number(object, "deleted", catalog->count);

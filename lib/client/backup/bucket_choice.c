@@ -8,7 +8,8 @@ void bucket_versions_report(struct backup_location *location)
     struct refusal refusal;
     const enum status status = objects_check_versions(location->store.objects, &prefix, &refusal);
 
-    if (status == STATUS_NOT_FOUND || status == STATUS_REFUSED) {
+    /* The image store's rules are the operator's concern. */
+    if (!location->store.session && (status == STATUS_NOT_FOUND || status == STATUS_REFUSED)) {
         client_alert(location->store.client, "bucket-keeps-versions",
                      "the bucket keeps versions, so removed backups free their space only with a "
                      "lifecycle rule; %s: {\"Status\":\"Enabled\",\"Filter\":{\"Prefix\":\"%s\"},"
