@@ -154,6 +154,10 @@ static const struct answer_rule vm_rules[] = {
     {"needs_consent", .show = SHOW_IF_SET},
     {"backed_up_at_s", .show = SHOW_IF_SET},
     {"backup_overdue", .show = SHOW_IF_SET},
+    {"rekey_phase", .show = SHOW_IF_SET},
+    {"rekey_peer", .show = SHOW_IF_SET},
+    {"rekey_was_running", .show = SHOW_NEVER},
+    {"origin", .show = SHOW_NEVER},
     {"last_words", .show = SHOW_NEVER},
     {"signed_labels", .show = SHOW_NEVER},
     {"restart_pending", .show = SHOW_NEVER},
@@ -296,6 +300,9 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     }
     if (vm->backup_overdue) {
         remark_prepend(object, "backup overdue");
+    }
+    if (vm->rekey_phase != 0) {
+        remark_prepend(object, "rekey unfinished: see `tccpctl vm rekey --help`");
     }
     if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
         value_set_string(object, "health", health_verdict_show(vm, now_s()).text);

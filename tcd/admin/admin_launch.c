@@ -429,6 +429,13 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
                         "a launch without a start needs", ret_refusal));
         command->launch_authorized.stays_stopped = true;
     }
+    if (call->request->vm_launch->predecessor.len > 0) {
+        TRY(level_check(admin_registry(admin), LEVEL_REKEYS, "a rekey needs", ret_refusal));
+        TRY(digest_of_view(protobuf_view(call->request->vm_launch->predecessor),
+                           &command->launch_authorized.predecessor));
+        command->launch_authorized.exported_generation =
+            call->request->vm_launch->exported_generation;
+    }
     command->launch_authorized.has_local_disk =
         call->request->vm_launch->local_disk &&
         registry_level(admin_registry(admin)) >= LEVEL_DISK_REUSE;

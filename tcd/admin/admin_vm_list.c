@@ -81,6 +81,9 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     vm_options_to_status(guest_traits_options(&guest->traits), item);
     item->allow = guest->allow;
     item->signed_labels = protobuf_data(bytes_view(&vm->labels));
+    item->rekey_phase = vm->rekey.phase;
+    item->rekey_peer = message_optional_digest(&vm->rekey.peer);
+    item->rekey_was_running = vm->rekey.was_running;
     item->allow_pending = condition.is_allow_pending;
     item->reboot_pending = guest->reboot_requested;
     item->rebooted_at_s = guest->rebooted_at_s;
@@ -107,6 +110,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
         item->owners_conflict = condition.rival_owner_number != 0;
         item->request = protobuf_data(bytes_view(&vm->request));
         item->policy_change = protobuf_data(bytes_view(&vm->policy_change));
+        item->origin = protobuf_data(bytes_view(&vm->origin));
         item->last_words = protobuf_data(condition.last_words);
     }
 }

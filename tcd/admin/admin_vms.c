@@ -235,6 +235,24 @@ void admin_vm_resize(struct admin_call *call)
     }
 }
 
+void admin_vm_rekey(struct admin_call *call)
+{
+    const Tccp__VmRekey *request = call->request->vm_rekey;
+    const struct vm *vm =
+        admin_has_level(call, LEVEL_REKEYS, "rekeys") ? admin_find_vm(call, request->vm) : NULL;
+    struct command command = {.kind = COMMAND_VM_REKEYED,
+                              .vm = {.rekey_step = request->step,
+                                     .grace_ms = request->grace_ms,
+                                     .keeps_files = request->keep_files,
+                                     .origin = protobuf_view(request->origin)}};
+
+    /* An id of another size counts as none, which the state compares with its own. */
+    (void)!digest_of_view(protobuf_view(request->successor), &command.vm.successor);
+    if (vm && grace_is_possible(call, request->grace_ms)) {
+        admin_change_vm(call, vm, &command);
+    }
+}
+
 /* --- one that the state does not know --- */
 
 struct destruction {

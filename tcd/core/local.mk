@@ -34,6 +34,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/vm/plan_check.c %D%/vm/plan_check.h \
 	%D%/vm/labels.c %D%/vm/labels.h \
 	%D%/vm/policy_changes.c %D%/vm/policy_changes.h \
+	%D%/vm/rekeys.c %D%/vm/rekeys.h \
 	%D%/vm/rescue_run.c %D%/vm/rescue_run.h \
 	%D%/vm/rollback_marks.c %D%/vm/rollback_marks.h \
 	%D%/vm/spread.c %D%/vm/spread.h \

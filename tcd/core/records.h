@@ -509,6 +509,13 @@ struct vm_backups {
     char failure[CORE_DETAIL_LENGTH_MAX + 1];
 };
 
+/* See rekeys.h. It is all zeroes unless a rekey is unfinished. */
+struct vm_rekey {
+    uint32_t phase;     /* enum rekey_phase */
+    struct digest peer; /* the other VM; zero until the successor is launched */
+    bool was_running;   /* The old VM ran when its rekey began. */
+};
+
 struct vm_place {
     uint64_t node;         /* node.id; 0: nowhere */
     uint64_t registration; /* under which it got there */
@@ -568,6 +575,8 @@ struct vm {
     struct disk *disks[DISK_SLOT_COUNT];
     struct bytes labels;    /* as an owner has signed them; see labels.h */
     uint64_t labels_number; /* of those; 0: it has never had any, or is deleted */
+    struct vm_rekey rekey;
+    struct bytes origin; /* sealed; empty unless it has replaced another VM */
     struct vm_backups backups;
     struct vm_health health;
     struct vm_suspension suspension;

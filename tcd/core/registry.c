@@ -40,6 +40,7 @@
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
@@ -348,6 +349,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_BACKUP_MADE] = vm_backups_made,
     [COMMAND_VM_BACKUP_FAILED] = vm_backups_failed,
     [COMMAND_VM_BACKUP_REMOVED] = vm_backups_removed,
+    [COMMAND_VM_REKEYED] = rekey_apply,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_POLICY_CHANGED] = vm_change_policy,
     [COMMAND_OWNERS_CHANGED] = owners_change,

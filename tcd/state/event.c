@@ -57,6 +57,7 @@ static const struct {
     [COMMAND_POLICY_CHANGED] = {"policy changed", NORMAL},
     [COMMAND_OWNERS_CHANGED] = {"owners changed", NORMAL},
     [COMMAND_KEY_REPLACED] = {"has a new key", NORMAL},
+    [COMMAND_VM_REKEYED] = {"rekey", NORMAL},
     [COMMAND_VM_RESIZED] = {"resized", NORMAL},
     [COMMAND_VM_SUSPEND_REQUESTED] = {"suspending", NORMAL},
     [COMMAND_VM_SUSPEND_FAILED] = {"the suspension failed", WARNING},

@@ -280,6 +280,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_BACKUP_FAILED:
     case COMMAND_VM_BACKUP_REMOVED:
     case COMMAND_VM_BACKUPS_REVIEWED:
+    case COMMAND_VM_REKEYED:
     case COMMAND_VM_RESIZED:
     case COMMAND_COPY_DESTROYED:
     case COMMAND_DISKS_OPENED:

@@ -14,6 +14,7 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
         [BOX_DISK_KEY] = "tccp-box-disk-key",
         [BOX_HEALTH] = "tccp-box-health",
         [BOX_DISK_ORIGIN] = "tccp-box-disk-origin",
+        [BOX_VM_ORIGIN] = "tccp-box-vm-origin",
         [BOX_BACKUP_OWNERS] = "tccp-box-backup-owners",
         [BOX_BACKUP_OWNER_LIST] = "tccp-box-backup-owner-list",
         [BOX_BACKUP_DESTINATION] = "tccp-box-backup-destination",

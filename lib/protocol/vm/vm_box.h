@@ -24,6 +24,8 @@ enum vm_box {
     BOX_DISK_ORIGIN, /* "tccp-box-disk-origin": of a second disk instead of a VM (disk_origin.h) */
     BOX_HEALTH,      /* "tccp-box-health": what findings are about (health_message.h) */
 
+    BOX_VM_ORIGIN, /* "tccp-box-vm-origin": of the successor of a rekey (rekey.h) */
+
     BOX_BACKUP_OWNERS,     /* "tccp-box-backup-owners": of an image (backup_description.h) */
     BOX_BACKUP_OWNER_LIST, /* "tccp-box-backup-owner-list": the same for a VM with an owner list */
 

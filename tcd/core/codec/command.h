@@ -25,6 +25,7 @@
 #include "lib/protocol/types/disk_state.h"
 #include "lib/protocol/types/guest_platform.h"
 #include "lib/protocol/vm/launch_policy.h"
+#include "lib/protocol/vm/rekey.h"
 #include "tcd/core/limits.h"
 
 #include <stdbool.h>
@@ -84,6 +85,7 @@
     X(OWNERS_CHANGED, "owners-changed", 0, BY_CUSTOMER)                                            \
     X(KEY_REPLACED, "key-replaced", 0, BY_CUSTOMER)                                                \
     X(VM_LABELED, "vm-labeled", RESTS_GENERATION, BY_CUSTOMER)                                     \
+    X(VM_REKEYED, "vm-rekeyed", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
     X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
@@ -628,6 +630,8 @@ struct command {
             unsigned disk_count;
             struct new_disk disks[SECOND_DISK_COUNT_MAX]; /* each has an origin */
             bool stays_stopped, has_local_disk, is_strict;
+            struct digest predecessor; /* zero unless it is the successor of a rekey */
+            uint64_t exported_generation;
         } launch_authorized;
         struct new_policy policy_changed;
         struct {
@@ -665,6 +669,9 @@ struct command {
             struct firewall_text allow;      /* VM_ALLOWED */
             struct view labels;              /* VM_LABELED */
             uint64_t labels_number;          /* VM_LABELED */
+            uint32_t rekey_step;             /* VM_REKEYED, with grace_ms and keeps_files */
+            struct digest successor;         /* VM_REKEYED */
+            struct view origin;              /* VM_REKEYED */
             uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */
             uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */

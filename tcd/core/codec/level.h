@@ -68,6 +68,7 @@ enum {
     LEVEL_DISK_REFUSALS = 9,  /* the refusal of a disk is recorded by its name */
     LEVEL_BACKUP_PLACES = 9,  /* backups outlive a change of their destination or of owners */
     LEVEL_STEADY_CLOCK = 9,   /* a clock that cannot jump, and backups kept by periods */
+    LEVEL_REKEYS = 9,         /* a copy with new keys replaces a VM */
     LEVEL_LATEST = 9,         /* that this version knows */
 };
 

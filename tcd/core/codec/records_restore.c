@@ -23,6 +23,7 @@
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
@@ -447,8 +448,11 @@ static enum status restore_migrations(struct registry *registry)
 
 enum status records_finish(struct registry *registry)
 {
-    return registry->restoring.blob || !cpus_are_all_used(registry) ? STATUS_MALFORMED
-                                                                    : restore_migrations(registry);
+    if (registry->restoring.blob || !cpus_are_all_used(registry) ||
+        !rekeys_are_consistent(registry)) {
+        return STATUS_MALFORMED;
+    }
+    return restore_migrations(registry);
 }
 
 enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotRecord *record)

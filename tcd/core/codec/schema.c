@@ -101,6 +101,11 @@ static bool backups_are_empty(const void *part)
     return backups->plan.keep == 0 && backups->last_s == 0;
 }
 
+static bool rekey_is_empty(const void *rekey)
+{
+    return ((const struct vm_rekey *)rekey)->phase == REKEY_NONE;
+}
+
 static bool recall_is_empty(const void *part)
 {
     const struct vm_recall *recall = part;
@@ -574,6 +579,8 @@ BODY(LAUNCH_AUTHORIZED, launch_authorized,
     VALUE(stays_stopped, launch_authorized.stays_stopped),
     VALUE(local_disk, launch_authorized.has_local_disk),
     VALUE(strict, launch_authorized.is_strict),
+    OPTIONAL_DIGEST(predecessor, launch_authorized.predecessor),
+    VALUE(exported_generation, launch_authorized.exported_generation),
     OPTIONAL_PART(guest, launch_authorized.guest, guest_launch, guest_launch_is_empty),
     PART_LIST(second_disks, launch_authorized.disks, launch_authorized.disk_count, new_disk, 0,
               SECOND_DISK_COUNT_MAX));
@@ -680,6 +687,13 @@ BODY(VM_LABELED, vm_labeled,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.labels_number),
     VIEW(labels, vm.labels, 1, CORE_LABELS_SIZE_MAX));
+BODY(VM_REKEYED, vm_rekeyed,
+    DIGEST(vm, vm.vm),
+    VALUE_IN(step, vm.rekey_step, REKEY_BEGIN, REKEY_CANCEL),
+    OPTIONAL_DIGEST(successor, vm.successor),
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(keep_files, vm.keeps_files),
+    VIEW(origin, vm.origin, 0, VM_ORIGIN_BOX_SIZE));
 BODY(VM_RESIZED, vm_resized,
     DIGEST(vm, vm.vm),
     VALUE(vcpu_count, vm.vcpu_count),
@@ -1164,6 +1178,11 @@ static LAYOUT(vm_action, struct vm_action,
     TEXT(user, user),
     VALUE(by_operator, by_operator));
 
+static LAYOUT(vm_rekey_record, struct vm_rekey,
+    VALUE_IN(phase, phase, REKEY_OLD_FROZEN, REKEY_NEW_ACTIVE),
+    OPTIONAL_DIGEST(peer, peer),
+    VALUE(was_running, was_running));
+
 static LAYOUT(vm_recall, struct vm_recall,
     VALUE(policy_decided, policy_decided),
     VALUE(hold_decided, hold_decided),
@@ -1242,6 +1261,8 @@ LAYOUT(vm_record, struct vm,
     VALUE(missed_generation, missed_generation),
     BYTES(labels, labels, 0, CORE_LABELS_SIZE_MAX),
     VALUE(labels_number, labels_number),
+    OPTIONAL_PART(rekey, rekey, vm_rekey_record, rekey_is_empty),
+    BYTES(origin, origin, 0, VM_ORIGIN_BOX_SIZE),
     OPTIONAL_PART(backups, backups, vm_backups_record, backups_are_empty),
     NAME(name, name),
     DIGEST(customer, customer),

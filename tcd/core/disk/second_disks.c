@@ -576,12 +576,8 @@ void second_disk_reattach(struct registry *registry, struct disk *disk, struct v
 
 /* --- removing --- */
 
-enum refusal_code second_disk_remove(struct registry *registry, const struct command *command)
+void second_disk_delete(struct registry *registry, struct disk *disk, bool keeps_files)
 {
-    struct disk *disk = table_find(&registry->second_disks, &command->vm.disk_id);
-
-    TRY_VERDICT(check_detached(registry, disk, command));
-    ASSERT(disk);
     disk_uncount(registry, disk);
     bytes_free(&disk->deed);
     bytes_free(&disk->origin);
@@ -590,11 +586,20 @@ enum refusal_code second_disk_remove(struct registry *registry, const struct com
     disk_count(registry, disk);
     disk->is_to_erase = true;
     disk->destination = 0;
-    disk->keeps_files = command->vm.keeps_files;
+    disk->keeps_files = keeps_files;
     disk->changed_at_s = registry->time_s;
     state_text(disk->detail, sizeof disk->detail, "");
     disk_decide(registry, disk);
     disk_note_aside(registry, disk);
+}
+
+enum refusal_code second_disk_remove(struct registry *registry, const struct command *command)
+{
+    struct disk *disk = table_find(&registry->second_disks, &command->vm.disk_id);
+
+    TRY_VERDICT(check_detached(registry, disk, command));
+    ASSERT(disk);
+    second_disk_delete(registry, disk, command->vm.keeps_files);
     return REFUSAL_NONE;
 }
 

@@ -37,6 +37,8 @@ enum refusal_code second_disk_not_attached(struct registry *registry,
                                            const struct command *command);
 enum refusal_code second_disk_detach(struct registry *registry, const struct command *command);
 enum refusal_code second_disk_remove(struct registry *registry, const struct command *command);
+/* Removes a detached disk. The caller has made all checks. */
+void second_disk_delete(struct registry *registry, struct disk *disk, bool keeps_files);
 
 /* The checks of DISK_ATTACHED. For DISK_MOVE_REQUESTED a local disk may lie on another node. */
 enum refusal_code second_disk_check_attach(struct registry *registry,

@@ -3,6 +3,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/state.h"
 #include "tcd/core/tenant/owner_lists.h"
+#include "tcd/core/vm/rekeys.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -233,7 +234,9 @@ enum status account_check_launch(const struct registry *registry, const struct c
     const struct owned_name wanted = {launch->launch_authorized.customer,
                                       launch->launch_authorized.name};
 
-    TRY(check_name(registry, &wanted, ret_refusal));
+    if (!rekey_own_predecessor(registry, launch)) {
+        TRY(check_name(registry, &wanted, ret_refusal));
+    }
     TRY(check_excess(registry, &wanted.customer, excess_of(launch->launch_authorized.request.size),
                      ret_refusal));
     return account_check_tombstones(registry, &wanted.customer, TOMBSTONE_VM, ret_refusal);

@@ -1,10 +1,12 @@
 #include "tcd/core/tenant/quotas.h"
 
+#include "lib/base/arithmetic.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
+#include "tcd/core/vm/rekeys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -83,7 +85,8 @@ enum status quota_check_launch(const struct registry *registry, const struct com
     const struct digest *customer = &launch->launch_authorized.customer;
     const struct guest_launch *guest = &launch->launch_authorized.guest;
     const uint64_t disk_limit = registry_quota_limit(registry, customer, BOUND_DISK);
-    const uint64_t more[BOUND_COUNT] = {
+    const struct vm *replaced = rekey_own_predecessor(registry, launch);
+    uint64_t more[BOUND_COUNT] = {
         [BOUND_VMS] = 1,
         [BOUND_MEMORY] = launch->launch_authorized.memory_size,
         [BOUND_VCPUS] = launch->launch_authorized.vcpu_count,
@@ -91,6 +94,13 @@ enum status quota_check_launch(const struct registry *registry, const struct com
         [BOUND_ADDRESSES] = cards_address_count(registry, guest),
     };
 
+    /* A successor needs only what it adds, so that a full quota does not prevent a rekey. */
+    if (replaced) {
+        more[BOUND_VMS] = more[BOUND_ADDRESSES] = 0;
+        for (unsigned i = 0; i < replaced->disk_count; i++) {
+            more[BOUND_DISK] -= min_u64(more[BOUND_DISK], replaced->disks[i]->size);
+        }
+    }
     if (disk_limit != QUOTA_UNLIMITED && guest->traits.disk_size == 0) {
         return refuse(ret_refusal, REFUSAL_QUOTA,
                       "disk: the limit is %s, and the request does not say how large the VM's disk "

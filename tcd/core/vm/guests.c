@@ -31,6 +31,9 @@ void guest_launch(struct registry *registry, struct vm *vm, const struct guest_l
     if (vm_has_setup(vm)) {
         vm->guest.traits = launch->traits;
         guest_set_allow(&vm->guest, &launch->allow);
+    }
+    /* A successor gets the NICs of the VM that it replaces. */
+    if (vm_has_setup(vm) && vm->rekey.phase == REKEY_NONE) {
         cards_give_out(registry, launch, &vm->guest);
     }
 }

@@ -70,6 +70,7 @@ struct placement_demand placement_demand_of_launch(const struct command *launch)
     struct placement_demand demand = {
         .policy = &launch->launch_authorized.policy,
         .customer = launch->launch_authorized.customer,
+        .predecessor = launch->launch_authorized.predecessor,
         .memory_size = launch->launch_authorized.memory_size,
         .vcpu_count = launch->launch_authorized.vcpu_count,
         .guest_version = guest_launch_version(guest),
@@ -321,8 +322,9 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (lacks_cpu_features(&node->host.cpu, &demand->cpu)) {
         return OBJECTION_CPU_FEATURES;
     }
-    if (spread_holds_node(registry, &demand->customer, demand->policy->spread, demand->vm,
-                          node->id)) {
+    if (demand->policy->spread[0] &&
+        spread_holds_node(registry, &demand->customer, demand->policy->spread,
+                          demand->vm ?: registry_vm(registry, &demand->predecessor), node->id)) {
         return OBJECTION_SPREAD;
     }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;

@@ -8,7 +8,8 @@
 struct placement_demand {
     const struct launch_policy *policy;
     struct digest customer;
-    const struct vm *vm; /* NULL for a new one */
+    const struct vm *vm;       /* NULL for a new one */
+    struct digest predecessor; /* of a new one; see rekeys.h */
     uint64_t memory_size;
     uint32_t vcpu_count;
     const struct node *runs_on; /* it moves from there with its memory; NULL: it starts */

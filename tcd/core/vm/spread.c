@@ -52,7 +52,10 @@ bool spread_holds_node(const struct registry *registry, const struct digest *cus
 {
     for (const struct spread_member *member = first_member(registry, customer, group); member;
          member = member->next) {
-        if (member->vm != besides && vm_holds(member->vm, node)) {
+        /* The two VMs of a rekey never run together, so they may share a node. */
+        const bool is_peer = besides && digest_equal(&member->vm->rekey.peer, &besides->id);
+
+        if (member->vm != besides && !is_peer && vm_holds(member->vm, node)) {
             return true;
         }
     }

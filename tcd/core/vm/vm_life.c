@@ -26,6 +26,7 @@
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
@@ -79,8 +80,12 @@ enum status vm_check_admission(const struct registry *registry, const struct com
     TRY(account_check_launch(registry, launch, ret_refusal));
     TRY(spread_check_room(registry, &launch->launch_authorized.customer,
                           launch->launch_authorized.policy.spread, ret_refusal));
-    TRY(cards_check(registry, &launch->launch_authorized.guest, &launch->launch_authorized.customer,
-                    ret_refusal));
+    if (digest_is_zero(&launch->launch_authorized.predecessor)) {
+        TRY(cards_check(registry, &launch->launch_authorized.guest,
+                        &launch->launch_authorized.customer, ret_refusal));
+    } else {
+        TRY(rekey_check_launch(registry, launch, ret_refusal));
+    }
     TRY(second_disks_check_launch(registry, launch, ret_refusal));
     return quota_check_launch(registry, launch, ret_refusal);
 }
@@ -134,6 +139,7 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     vm->vcpu_count = command->launch_authorized.vcpu_count;
     vm->memory_size = command->launch_authorized.memory_size;
     vm->release_count = 1;
+    rekey_launch(registry, vm, command);
     guest_launch(registry, vm, &command->launch_authorized.guest);
     disk_launch(vm, node, command->launch_authorized.has_local_disk);
     vm->disk.is_strict = command->launch_authorized.is_strict;
@@ -448,15 +454,13 @@ enum refusal_code vm_fence(struct registry *registry, const struct command *comm
     return REFUSAL_NONE;
 }
 
-enum refusal_code vm_delete(struct registry *registry, const struct command *command)
+void vm_bury(struct registry *registry, struct vm *vm, bool keeps_files)
 {
-    struct vm *vm = checked_vm(registry, command);
-
-    TRY_VERDICT(second_disks_check_parting(registry, vm));
+    rekey_forget(registry, vm);
     ownership_note_action(registry, vm, ACTION_DELETE);
     account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
     second_disks_outlive(registry, vm);
-    disk_delete(vm, command->vm.keeps_files);
+    disk_delete(vm, keeps_files);
     vm_set_owner(registry, vm, (struct vm_place){0});
     vm_set_peer(registry, vm, (struct vm_place){0});
     snapshots_forget(&vm->disk);
@@ -474,6 +478,14 @@ enum refusal_code vm_delete(struct registry *registry, const struct command *com
     }
     vm_decide(registry, vm, VM_DELETED);
     digest_touch_vm(registry, vm);
+}
+
+enum refusal_code vm_delete(struct registry *registry, const struct command *command)
+{
+    struct vm *vm = checked_vm(registry, command);
+
+    TRY_VERDICT(second_disks_check_parting(registry, vm));
+    vm_bury(registry, vm, command->vm.keeps_files);
     return REFUSAL_NONE;
 }
 

@@ -14,6 +14,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
@@ -44,6 +45,7 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_REBOOTED] = IN(VM_RUNNING) | IN(VM_MIGRATING) | IN(VM_PAUSED) | IN(VM_RESUMING),
     [COMMAND_VM_ALLOWED] = ~IN(VM_DELETED),
     [COMMAND_VM_LABELED] = ~IN(VM_DELETED),
+    [COMMAND_VM_REKEYED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_VM_RESIZED] = IN(VM_STOPPED),
     [COMMAND_POLICY_CHANGED] = IN(VM_STOPPED),
     [COMMAND_VM_SUSPEND_REQUESTED] = IN(VM_RUNNING),
@@ -206,6 +208,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
                 ": try again when every node has reported, or when the leases of absent "
                 "nodes, even revoked ones, and the VM's --after time have run out"));
     }
+    TRY_VERDICT(rekey_check_command(registry, vm, kind));
     TRY_VERDICT(suspension_check_command(registry, vm, kind));
     TRY_VERDICT(rescue_run_check_command(registry, vm, kind));
     if (kind == COMMAND_VM_STOP_REQUESTED && suspension_is_saved(vm) &&
@@ -446,6 +449,7 @@ void vm_free(struct vm *vm)
     bytes_free(&vm->rescue);
     bytes_free(&vm->guest.last_words);
     bytes_free(&vm->labels);
+    bytes_free(&vm->origin);
     free(vm->guest.cards);
     free(vm->guest.allow);
     free(vm->disk.snapshots.items);

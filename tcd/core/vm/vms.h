@@ -63,6 +63,8 @@ void vm_decide(struct registry *registry, struct vm *vm, enum vm_state state);
 /* ... to VM_STOPPED: no copy of it goes on, wherever one may turn up, and it does not start by
  * itself. */
 void vm_decide_stopped(struct registry *registry, struct vm *vm);
+/* Turns a VM that has ended into a tombstone. The caller has made all checks. */
+void vm_bury(struct registry *registry, struct vm *vm, bool keeps_files);
 /* vm_decide() without a new generation: a report of what had been decided. */
 void vm_note(struct registry *registry, struct vm *vm, enum vm_state state);
 /* A leaf and the digest, once the record is changed; the VM is in its state since when it was. */
