@@ -19,6 +19,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/export_copy.c %D%/backup/export_copy.h \
 	%D%/backup/rescue_download.c %D%/backup/rescue_download.h \
 	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
+	%D%/base/background.c %D%/base/background.h \
 	%D%/base/context.c %D%/base/context.h \
 	%D%/base/files.c %D%/base/files.h \
 	%D%/base/identity.c %D%/base/identity.h \

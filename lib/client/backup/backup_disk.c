@@ -3,6 +3,7 @@
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
+#include "lib/client/base/background.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
 #include "lib/client/image/backup_info.h"
@@ -45,6 +46,15 @@ static enum status sparse_read(const struct client_context *client, int fd, uint
     return STATUS_OK;
 }
 
+enum { TARGET_RUN_SIZE_MAX = 4 << 20 }; /* bytes */
+
+/* Adjacent writes to the target. */
+struct target_run {
+    struct bytes buffer;
+    uint64_t offset;
+    size_t size;
+};
+
 struct disk_sealing {
     const struct backup_source *source;
     const struct export_copy *copy;     /* NULL in a rescue */
@@ -52,8 +62,10 @@ struct disk_sealing {
     uint64_t size;                      /* bytes, as the guest sees it */
     bool is_unpacked, only_verifies;    /* as in struct unpacked_disk */
     int store_fds[STORE_FILE_COUNT], target_fd;
-    bool is_rbd_image; /* The first descriptor then holds all files. */
-    int write_error;   /* an errno; 0: none */
+    bool is_rbd_image;                   /* The first descriptor then holds all files. */
+    int write_error;                     /* an errno; 0: none */
+    struct target_run gathered, written; /* The second is written while the first is filled. */
+    struct background writing;
     struct store *store;
     struct qcow2_reader *top, *base;
     struct refusal refusal;
@@ -61,6 +73,8 @@ struct disk_sealing {
 
 static void disk_sealing_free(struct disk_sealing *sealing)
 {
+    bytes_free(&sealing->gathered.buffer);
+    bytes_free(&sealing->written.buffer);
     qcow2_reader_free(sealing->top);
     qcow2_reader_free(sealing->base);
     store_free(sealing->store);
@@ -137,12 +151,60 @@ static enum status sealing_write(struct disk_sealing *sealing, int fd, uint64_t 
     return STATUS_OK;
 }
 
+static enum status run_write(void *argument)
+{
+    struct disk_sealing *sealing = argument;
+    const struct target_run *run = &sealing->written;
+
+    TRY(sealing_write(sealing, sealing->target_fd, run->offset,
+                      (struct view){run->buffer.data, run->size}));
+    /* The drive begins now, so that the final sync has little left to wait for. */
+    (void)sync_file_range(sealing->target_fd, (off_t)run->offset, (off_t)run->size,
+                          SYNC_FILE_RANGE_WRITE);
+    return STATUS_OK;
+}
+
+static enum status run_submit(struct disk_sealing *sealing)
+{
+    const struct target_run next = {.buffer = sealing->written.buffer};
+
+    TRY(background_wait(&sealing->writing));
+    sealing->written = sealing->gathered;
+    sealing->gathered = next;
+    background_start(&sealing->writing, run_write, sealing);
+    return STATUS_OK;
+}
+
 static enum status target_write(void *argument, uint64_t offset, struct view data)
 {
     struct disk_sealing *sealing = argument;
+    struct target_run *run = &sealing->gathered;
 
-    return sealing->only_verifies ? STATUS_OK
-                                  : sealing_write(sealing, sealing->target_fd, offset, data);
+    if (sealing->only_verifies) {
+        return STATUS_OK;
+    }
+    if (run->size > 0 &&
+        (offset != run->offset + run->size || run->size + data.size > TARGET_RUN_SIZE_MAX)) {
+        TRY(run_submit(sealing));
+    }
+    if (!run->buffer.data) {
+        TRY(bytes_new(TARGET_RUN_SIZE_MAX, &run->buffer));
+    }
+    ASSERT(data.size <= TARGET_RUN_SIZE_MAX);
+    run->offset = offset - run->size;
+    memcpy(run->buffer.data + run->size, data.data, data.size);
+    run->size += data.size;
+    return STATUS_OK;
+}
+
+/* Ends the writing in any case, and returns the first failure. */
+static enum status target_finish(struct disk_sealing *sealing, enum status status)
+{
+    const enum status submitted =
+        status == STATUS_OK && sealing->gathered.size > 0 ? run_submit(sealing) : status;
+    const enum status written = background_wait(&sealing->writing);
+
+    return submitted == STATUS_OK ? written : submitted;
 }
 
 static enum status copy_write(void *argument, enum store_file file, uint64_t offset,
@@ -318,7 +380,7 @@ static enum status flatten(const struct image_work *work, const struct image_pro
     job.disk_size = sealing->size;
     job.passphrase = secret_view(&passphrase);
     job.entropy = (const struct luks1_entropy *)entropy.data;
-    return qcow2_flatten(&job, &sealing->refusal);
+    return target_finish(sealing, qcow2_flatten(&job, &sealing->refusal));
 }
 
 static enum exit_code report_failure(const struct client_context *client,

@@ -3,6 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/message.h"
 #include "lib/client/backup/backup_disk.h"
+#include "lib/client/base/background.h"
 #include "lib/client/image/image_protection.h"
 #include "lib/disk/store_part.h"
 #include "lib/profile/kernel_profile.h"
@@ -186,7 +187,11 @@ struct disk_download {
     struct backup_catalog *catalog;
     const struct image_work *work;
     struct unpacked_disk disk;
-    struct bytes buffer;
+    /* One part is checked and unpacked from its buffer while the next arrives in the other. */
+    struct bytes buffers[2];
+    struct background unpacking;
+    struct backup_name part;
+    struct view part_bytes;
     int write_error; /* an errno; 0: none */
     struct meter meter;
     const struct image_progress *progress;
@@ -196,7 +201,8 @@ struct disk_download {
 static void disk_download_free(struct disk_download *download)
 {
     fd_close_all(download->disk.fds, STORE_FILE_COUNT);
-    bytes_free(&download->buffer);
+    bytes_free(&download->buffers[0]);
+    bytes_free(&download->buffers[1]);
 }
 DEFINE_OWN_VALUE(disk_download, disk_download_free)
 
@@ -213,36 +219,61 @@ static enum status extent_write(void *argument, enum store_file file, uint64_t o
     return STATUS_OK;
 }
 
+static enum status part_unpack(void *argument)
+{
+    struct disk_download *download = argument;
+
+    return store_part_unpack(download->part_bytes, download->part.text,
+                             &(struct store_unpacker){.write = extent_write, .argument = download});
+}
+
+/* Reports a failure with the download's current part. */
+static enum exit_code part_check(struct disk_download *download, enum status status,
+                                 const struct refusal *refusal)
+{
+    if (status == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    meter_end(&download->meter);
+    errno = download->write_error;
+    if (errno != 0) {
+        return client_fail_errno(download->catalog->client, "write", download->work->folder);
+    }
+    return backup_location_report_file(
+        &download->catalog->location,
+        backup_catalog_path(download->catalog, download->part.text, "").text, status, refusal);
+}
+
 static enum exit_code archive_unpack(struct disk_download *download, const struct digest *disk,
                                      uint64_t time_s, const Tccp__VmBackupArchive *archive)
 {
     struct backup_location *location = &download->catalog->location;
     const struct backup_name name = backup_archive_name(time_s, disk);
-    struct refusal refusal;
+    struct refusal refusal = {0};
     struct sha256 checksums;
     struct digest digest;
 
     sha256_init(&checksums);
     for (uint32_t i = 0; i < archive->part_count; i++) {
         const struct backup_name part = backup_part_name(name.text, i);
-        const struct phrase path = backup_catalog_path(download->catalog, part.text, "");
-        struct store_unpacker unpacker = {.write = extent_write, .argument = download};
         struct view bytes = {0};
-        enum status status =
-            backup_location_read(location, path.text, &download->buffer, &bytes, &refusal);
+        enum status status = backup_location_read(
+            location, backup_catalog_path(download->catalog, part.text, "").text,
+            &download->buffers[i % 2], &bytes, &refusal);
 
-        status = status == STATUS_OK ? store_part_unpack(bytes, part.text, &unpacker) : status;
-        if (status != STATUS_OK) {
-            meter_end(&download->meter);
-            errno = download->write_error;
-            return errno != 0 ? client_fail_errno(download->catalog->client, "write",
-                                                  download->work->folder)
-                              : backup_location_report_file(location, path.text, status, &refusal);
+        CLIENT_TRY(part_check(download, background_wait(&download->unpacking), &refusal));
+        download->part = part;
+        download->part_bytes = bytes;
+        if (status == STATUS_OK && bytes.size < SHA256_SIZE) {
+            status = STATUS_UNTRUSTED;
         }
+        CLIENT_TRY(part_check(download, status, &refusal));
+        background_start(&download->unpacking, part_unpack, download);
         sha256_update(&checksums, store_part_checksum(bytes));
         download->done_size += bytes.size;
         image_progress_tell(download->progress, download->done_size, download->total_size);
     }
+    CLIENT_TRY(part_check(download, background_wait(&download->unpacking), &refusal));
     digest = sha256_final(&checksums);
     if (view_equal(digest_view(&digest), protobuf_view(archive->digest))) {
         return EXIT_DONE;
@@ -286,15 +317,16 @@ static enum exit_code disk_unpack(const struct backup_chain *chain, const struct
             return client_fail_errno(client, "write", download->work->folder);
         }
     }
-    CLIENT_TRY(
-        client_check(client, "read the backup", bytes_new(STORE_PART_SIZE_MAX, &download->buffer)));
+    for (size_t i = 0; i < ARRAY_SIZE(download->buffers); i++) {
+        CLIENT_TRY(client_check(client, "read the backup",
+                                bytes_new(STORE_PART_SIZE_MAX, &download->buffers[i])));
+    }
     download->progress = meter_begin(client, &download->meter);
     while (count-- > 0) {
         CLIENT_TRY(
             archive_unpack(download, id, chain->manifests[count]->time_s, disks[count]->archive));
     }
     meter_end(&download->meter);
-    bytes_free(&download->buffer);
     return EXIT_DONE;
 }
 
