@@ -104,7 +104,7 @@ static struct value *entry_begin(const struct audit_entry *entry)
     struct value *object = value_object();
 
     value_set_number(object, "index", entry->index);
-    value_set_time(object, "time", entry->time_s);
+    value_set_time(object, "time", audit_entry_number(entry, "date") ?: entry->time_s);
     set_text(object, "kind", entry->kind);
     value_set_number(object, "epoch", entry->scope.epoch);
     return object;

@@ -22,7 +22,8 @@ void admin_backups_describe(const struct registry *registry, Tccp__StatusReply *
         reply->rotation_epoch_min = registry_last_epoch(registry) + 1;
     }
     reply->backup_fetched_at_s = fetched_s;
-    reply->backup_old = reply->now_s > (fetched_s ?: oldest->joined_at_s) + FETCH_AGE_MAX_S;
+    reply->backup_old =
+        !date_is_recent(fetched_s ?: oldest->joined_at_s, reply->now_s, FETCH_AGE_MAX_S);
     reply->backup_outdated =
         fetched_s != 0 && (perimeter->backup.epoch != perimeter->epoch ||
                            perimeter->backup.succession != perimeter->succession_count);

@@ -41,14 +41,13 @@ static const struct health_watch *shown_watch(const struct vm *vm, uint64_t now_
     return vm_has_ended(vm) ? NULL : health_worst(vm, now_s);
 }
 
-void admin_health_fill(const struct vm *vm, Tccp__VmStatus *item)
+void admin_health_fill(const struct vm *vm, struct moment now, Tccp__VmStatus *item)
 {
-    const uint64_t now_s = time_wall_s();
-    const struct health_watch *watch = shown_watch(vm, now_s);
+    const struct health_watch *watch = shown_watch(vm, now.date_s);
     enum health_response response = vm->health.response;
 
-    if (health_has_grace(vm, now_s)) {
-        item->health_grace_ends_at_s = vm->health.grace_until_s;
+    if (health_has_grace(vm, now.steady_s)) {
+        item->health_grace_ends_at_s = moment_date_of(now, vm->health.grace_until_s);
     }
     if (!watch) {
         return;
@@ -59,7 +58,7 @@ void admin_health_fill(const struct vm *vm, Tccp__VmStatus *item)
     }
     item->health = protobuf_string(health_verdict_name(watch->last.verdict));
     item->health_at_s = watch->time_s;
-    item->health_stale = health_is_stale(vm, watch, now_s);
+    item->health_stale = health_is_stale(vm, watch, now.date_s);
     item->health_response = protobuf_string(health_response_name(response));
     item->health_property = protobuf_string(health_property_name(watch->property));
 }

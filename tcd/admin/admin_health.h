@@ -4,7 +4,7 @@
 
 #include "tcd/admin/admin_call.h"
 
-void admin_health_fill(const struct vm *vm, Tccp__VmStatus *item);
+void admin_health_fill(const struct vm *vm, struct moment now, Tccp__VmStatus *item);
 void admin_health_count(const struct vm *vm, Tccp__StatusReply *reply);
 /* REFUSAL_LEVEL while some member may not know the property. */
 WARN_UNUSED enum status admin_health_check_level(const struct registry *registry,

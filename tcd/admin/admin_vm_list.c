@@ -95,7 +95,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
     item->backup_overdue = vm_backups_are_overdue(vm, time_wall_s());
     admin_disk_fill(survey, vm, item);
-    admin_health_fill(vm, item);
+    admin_health_fill(vm, consensus_now(survey->session->admin->consensus), item);
     if (vm_is_owned_by(vm, &guest->traits.second_key)) {
         item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
     }

@@ -25,6 +25,10 @@ static void begin(struct registry *registry, const char *kind, enum refusal_code
     } else {
         canonical_digest(&registry->leaf, &command->actor);
     }
+    /* An entry's own time never goes back, because recoveries rely on that. */
+    if (registry_now(registry).date_s + DATE_TOLERANCE_S < registry->time_s) {
+        audit_number(registry, "date", registry_now(registry).date_s);
+    }
 }
 
 void audit_begin(struct registry *registry)

@@ -31,6 +31,12 @@ struct state_clock {
 
 void state_clock_advance(struct state_clock *clock, struct moment proposed);
 
+/* A date in the future was wrong, or the present one is, so it is not recent either. */
+static inline bool date_is_recent(uint64_t date_s, uint64_t now_s, uint64_t age_max_s)
+{
+    return now_s <= date_s + age_max_s && date_s <= now_s + DATE_TOLERANCE_S;
+}
+
 /* The date at which the steady clock shows `steady_s`, if the present date is right. */
 static inline uint64_t moment_date_of(struct moment now, uint64_t steady_s)
 {

@@ -240,7 +240,7 @@ static void abort_now(struct registry *registry, struct vm *vm, const char *reas
     disk_migration_aborted(vm);
     vm->generation++;
     vm_set_state(registry, vm, VM_RESUMING);
-    vm->changed_at_s = registry->time_s;
+    vm->changed_at_s = registry_now(registry).date_s;
 }
 
 enum refusal_code migration_abort(struct registry *registry, const struct command *command)

@@ -155,8 +155,8 @@ struct node {
     struct digest ek_id; /* SHA-256 of ek_name */
     bool in_manifest;
     struct core_name policy_name;
-    struct digest policy; /* that it must satisfy now, and since when */
-    uint64_t policy_since_s;
+    struct digest policy;    /* that it must satisfy now, and since when */
+    uint64_t policy_since_s; /* steady */
     bool host_profile;
     unsigned attribute_count;
     struct core_attribute *attributes;
@@ -203,7 +203,7 @@ struct vm_guest {
     unsigned card_count;
     struct vm_card *cards;
     /* A copy that its node has lost sight of may run so long: even a tombstone keeps the cards. */
-    uint64_t cards_held_until_s;
+    uint64_t cards_held_until_s;             /* steady */
     char *allow;                             /* a firewall's text */
     uint64_t allow_number;                   /* rises with every change; 0: as it was launched */
     uint64_t stop_grace_ms;                  /* while stop_requested */
@@ -307,7 +307,7 @@ struct disk {
     uint64_t generation; /* see disk_generation() */
     struct digest vm_id; /* of `vm` */
     struct bytes key_box;  /* its key, under K_VM, while it is attached */
-    uint64_t held_until_s; /* a copy of its last VM that nobody sees may write it so long */
+    uint64_t held_until_s; /* steady; an unseen copy of its last VM may write it so long */
     uint64_t changed_at_s; /* when it was attached, detached or removed */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it is detached, where no owner asked for it */
     bool shares_name;       /* another disk had its name when it came to this customer */
@@ -365,7 +365,7 @@ struct vm_health {
     struct kernel_baseline baseline;
     struct added_profile profile;
     uint64_t exposed_generation; /* of the last migration that ended with a bad node; 0: none */
-    uint64_t grace_until_s;      /* no bad verdict is counted before this time; 0: no grace */
+    uint64_t grace_until_s;      /* steady; no bad verdict is counted before it; 0: no grace */
 };
 
 enum vm_state {

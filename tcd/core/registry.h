@@ -69,7 +69,8 @@ bool registry_has_level_of(const struct registry *registry, const struct command
 uint64_t registry_revision(const struct registry *registry);
 /* A chain over all commands, their verdicts, and the records that they touched. */
 struct digest registry_digest(const struct registry *registry);
-/* The greatest time that a command carried, seconds. For records; decides nothing. */
+/* The greatest date that a command has carried. It orders the audit log against recoveries and
+ * rollbacks, and is neither the date nor a measure of time. */
 uint64_t registry_time_s(const struct registry *registry);
 /* The clocks as of the latest command. A leader that is not applying one uses consensus_now(). */
 struct moment registry_now(const struct registry *registry);

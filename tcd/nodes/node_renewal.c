@@ -195,12 +195,11 @@ static size_t logs_size(const struct registration *registered, const struct evid
 }
 
 /* Is a verdict by what was in force before still good for a lease? */
-static bool older_verdict_holds(const struct node *node, const struct manifest_policy *policy)
+static bool older_verdict_holds(const struct node *node, const struct manifest_policy *policy,
+                                struct moment now)
 {
-    uint64_t now_s = time_wall_s(), end_s = in_force_last_end_s(policy, now_s);
-
-    return now_s <
-           (end_s > node->policy_since_s ? end_s : node->policy_since_s) + OLDER_VERDICT_S_MAX;
+    return now.date_s < in_force_last_end_s(policy, now.date_s) + OLDER_VERDICT_S_MAX ||
+           now.steady_s < node->policy_since_s + OLDER_VERDICT_S_MAX;
 }
 
 /*
@@ -244,8 +243,10 @@ static struct evidence_demand demand_of(struct node_session *session, const stru
     if (!session->is_whole &&
         !(is_current &&
           staged_verdicts_are_complete(staged, node->name.text, &task->references.staged))) {
-        session->is_whole = has_room(session->server, size) ||
-                            !(is_current || older_verdict_holds(node, task->policy));
+        session->is_whole =
+            has_room(session->server, size) ||
+            !(is_current || older_verdict_holds(node, task->policy,
+                                                consensus_now(session->server->config.consensus)));
         if (!session->is_whole) {
             log_event(LOG_DEBUG, "reappraisal-put-off", "node=%s", node->name.text);
             task->keeps_verdict = !is_current;

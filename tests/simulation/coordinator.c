@@ -159,12 +159,16 @@ void replica_propose(struct replica *replica, const struct command *command,
                      const struct proposal *origin)
 {
     struct proposal proposal = origin ? *origin : (struct proposal){.origin = BY_ITSELF};
+    struct command stamped = *command;
 
     if (replica->queue_count == PROPOSAL_MAX) {
         return;
     }
+    if (registry_level(replica->registry) >= LEVEL_STEADY_CLOCK) {
+        stamped.steady_s = stamped.time_s;
+    }
     proposal.kind = command->kind;
-    ASSERT(command_encode(command, &proposal.command) == STATUS_OK);
+    ASSERT(command_encode(&stamped, &proposal.command) == STATUS_OK);
     replica->queue[replica->queue_count++] = proposal;
 }
 

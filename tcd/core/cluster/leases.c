@@ -110,8 +110,8 @@ static void registration_fill(struct registry *registry, struct registration *re
         .capabilities = command->node_registered.capabilities,
         .progress = command->node_registered.progress,
         .evidence = command->node_registered.evidence,
-        .registered_at_s = registry->time_s,
-        .renewed_at_s = registry->time_s,
+        .registered_at_s = registry_now(registry).date_s,
+        .renewed_at_s = registry_now(registry).date_s,
     };
     memcpy(registration->tk_sign, command->node_registered.tk_sign.data,
            command->node_registered.tk_sign.size);
@@ -236,7 +236,7 @@ enum refusal_code leases_renew(struct registry *registry, const struct command *
         node->registration.boot = renewal->boot;
         node->registration.progress = renewal->progress;
         node->registration.traits ^= renewal->traits_changed & TRAITS_OF_SET;
-        node->registration.renewed_at_s = registry->time_s;
+        node->registration.renewed_at_s = registry_now(registry).date_s;
         registry->counters.renewals++;
         digest_touch_node(registry, node);
     }

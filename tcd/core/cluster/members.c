@@ -76,7 +76,7 @@ enum refusal_code member_join(struct registry *registry, const struct command *c
     member->ak_name = *ak_name;
     member->key = command->member_joined.key;
     member->boot = command->member_joined.boot;
-    member->joined_at_s = registry->time_s;
+    member->joined_at_s = registry_now(registry).date_s;
     table_insert(&registry->members, member);
     seen_note(registry, &member->key);
     if (!digest_is_zero(nonce)) {

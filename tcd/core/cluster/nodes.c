@@ -145,7 +145,7 @@ static void node_take_entry(const struct registry *registry, struct node *node,
     node->policy_name = entry->policy_name;
     if (!digest_equal(&node->policy, &entry->policy)) {
         node->policy = entry->policy;
-        node->policy_since_s = registry->time_s;
+        node->policy_since_s = registry_now(registry).steady_s;
     }
     node->host_profile = entry->host_profile;
     free(node->attributes);

@@ -114,7 +114,7 @@ enum refusal_code recovery_note_backup(struct registry *registry, const struct c
     if (!perimeter->adopted) {
         return state_refuse(registry, REFUSAL_NOT_READY, "no perimeter was adopted");
     }
-    perimeter->backup.fetched_s = registry->time_s;
+    perimeter->backup.fetched_s = registry_now(registry).date_s;
     perimeter->backup.epoch = command->backup_fetched.epoch;
     perimeter->backup.succession = command->backup_fetched.succession;
     digest_touch_perimeter(registry);
@@ -216,7 +216,7 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
     vm->lost_with_node = false;
     if (vm->state != VM_STOPPED && vm->state != VM_LOST) {
         vm_set_state(registry, vm, VM_RESUMING);
-        vm->changed_at_s = registry->time_s;
+        vm->changed_at_s = registry_now(registry).date_s;
         vm_explain(vm, "the coordinator was recovered, and waits for all nodes to say where it is");
     }
     digest_touch_vm(registry, vm);

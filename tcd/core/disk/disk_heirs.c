@@ -39,7 +39,8 @@ static bool may_still_be_written(const struct registry *registry, const struct d
     const struct vm *vm = disk->vm;
 
     /* A detached disk has its own hold, which goes with it. */
-    return vm && (!vm_has_ended(vm) || registry->time_s < vm->guest.cards_held_until_s);
+    return vm &&
+           (!vm_has_ended(vm) || registry_now(registry).steady_s < vm->guest.cards_held_until_s);
 }
 
 /* The heir may hold another copy from a migration, and only an owner chooses between the two. */

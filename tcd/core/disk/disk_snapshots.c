@@ -199,7 +199,7 @@ static const struct node *find_handler(const struct registry *registry, const st
 /* A copy that its node has lost sight of writes for as long as it holds its cards. */
 static bool may_be_written_unseen(const struct registry *registry, const struct vm *vm)
 {
-    return vm_has_ended(vm) && registry->time_s < vm->guest.cards_held_until_s;
+    return vm_has_ended(vm) && registry_now(registry).steady_s < vm->guest.cards_held_until_s;
 }
 
 bool snapshots_can_be_taken(const struct registry *registry, const struct disk *disk)
@@ -382,11 +382,12 @@ static const struct vm_snapshot *request(struct registry *registry, struct disk 
     if (snapshot) {
         list_remove(&disk->snapshots, snapshot);
     }
-    snapshot = list_append(&disk->snapshots, (struct vm_snapshot){.name = *name,
-                                                                  .status = SNAPSHOT_WANTED,
-                                                                  .size = disk->size,
-                                                                  .time_s = registry->time_s,
-                                                                  .is_thin = is_thin});
+    snapshot =
+        list_append(&disk->snapshots, (struct vm_snapshot){.name = *name,
+                                                           .status = SNAPSHOT_WANTED,
+                                                           .size = disk->size,
+                                                           .time_s = registry_now(registry).date_s,
+                                                           .is_thin = is_thin});
     disk_count(registry, disk);
     attempt_begin(registry, disk, snapshot, disk->vm->owner.node);
     return snapshot;
@@ -534,7 +535,7 @@ enum refusal_code snapshot_taken(struct registry *registry, const struct command
     snapshot->status = SNAPSHOT_READY;
     vm_backups_note_snapshot(disk, snapshot);
     snapshot->taker = 0;
-    snapshot->time_s = registry->time_s;
+    snapshot->time_s = registry_now(registry).date_s;
     snapshot_note(registry, disk, snapshot);
     disk_audit_state(registry, &snapshot->state);
     return REFUSAL_NONE;
@@ -552,7 +553,7 @@ void snapshot_give_up(struct registry *registry, struct disk *disk, const char *
     disk_count(registry, disk);
     snapshot->state = (struct disk_state){0};
     snapshot->taker = 0;
-    snapshot->time_s = registry->time_s;
+    snapshot->time_s = registry_now(registry).date_s;
     state_text(snapshot->detail, sizeof snapshot->detail, detail);
     snapshots_litter(disk);
 }

@@ -115,7 +115,7 @@ static void attach_in_slot(struct registry *registry, struct disk *disk, struct 
     rollback_mark_attached(vm, disk);
     disk->is_strict = disk->is_strict && vm->disk.is_strict;
     disk->key_box = state_copy(key_box);
-    disk->changed_at_s = registry->time_s;
+    disk->changed_at_s = registry_now(registry).date_s;
     state_text(disk->detail, sizeof disk->detail, "");
     state_text(disk->last_vm_name, sizeof disk->last_vm_name, "");
     disk->vm = vm;
@@ -353,11 +353,11 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
                             "the disk was used by a VM of format 3, and this VM's node cannot read "
                             "it until the operator upgrades the node");
     }
-    if (registry->time_s < disk->held_until_s) {
+    if (registry_now(registry).steady_s < disk->held_until_s) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "a copy of its last VM that nobody sees may still write the disk: try "
                             "again in %" PRIu64 " s",
-                            disk->held_until_s - registry->time_s);
+                            disk->held_until_s - registry_now(registry).steady_s);
     }
     if (disk->snapshots.restore != 0 && vm->state != VM_STOPPED) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -411,7 +411,7 @@ static void detach(struct registry *registry, struct disk *disk, const char *det
     disk->vm_id = (struct digest){{0}};
     disk->slot = 0;
     bytes_free(&disk->key_box);
-    disk->changed_at_s = registry->time_s;
+    disk->changed_at_s = registry_now(registry).date_s;
     state_text(disk->detail, sizeof disk->detail, detail);
     if (registry_level(registry) >= LEVEL_DISK_REUSE) {
         state_text(disk->last_vm_name, sizeof disk->last_vm_name, vm->name.text);
@@ -549,7 +549,7 @@ struct disk *second_disk_reappear(struct registry *registry, const struct disk_l
         .origin = state_copy(label->origin),
         .owners = disk_owners_of(label->owner_list),
         .size = label->size,
-        .changed_at_s = registry->time_s,
+        .changed_at_s = registry_now(registry).date_s,
         .shares_name =
             registry_second_disk_by_name(registry, &label->customer, label->name.text) != NULL,
     };
@@ -587,7 +587,7 @@ void second_disk_delete(struct registry *registry, struct disk *disk, bool keeps
     disk->is_to_erase = true;
     disk->destination = 0;
     disk->keeps_files = keeps_files;
-    disk->changed_at_s = registry->time_s;
+    disk->changed_at_s = registry_now(registry).date_s;
     state_text(disk->detail, sizeof disk->detail, "");
     disk_decide(registry, disk);
     disk_note_aside(registry, disk);

@@ -52,9 +52,9 @@ bool health_is_measurable(const struct vm *vm)
            !health_holds(vm) && !vm_runs_rescue(vm);
 }
 
-bool health_has_grace(const struct vm *vm, uint64_t now_s)
+bool health_has_grace(const struct vm *vm, uint64_t steady_s)
 {
-    return now_s < vm->health.grace_until_s && !vm_has_ended(vm);
+    return steady_s < vm->health.grace_until_s && !vm_has_ended(vm);
 }
 
 bool health_is_stale(const struct vm *vm, const struct health_watch *watch, uint64_t now_s)
@@ -64,7 +64,7 @@ bool health_is_stale(const struct vm *vm, const struct health_watch *watch, uint
     if (health_holds(vm) && watch->property == vm->health.cause) {
         return false;
     }
-    return now_s > watch->time_s + (periods_s > CURRENT_S ? periods_s : CURRENT_S);
+    return !date_is_recent(watch->time_s, now_s, periods_s > CURRENT_S ? periods_s : CURRENT_S);
 }
 
 const struct health_watch *health_worst(const struct vm *vm, uint64_t now_s)
@@ -143,7 +143,7 @@ static void event_add(const struct registry *registry, struct vm *vm,
                                    .verdict = watch->last.verdict,
                                    .response = response,
                                    .sequence = watch->sequence,
-                                   .time_s = registry->time_s};
+                                   .time_s = registry_now(registry).date_s};
     state_text(event->findings, sizeof event->findings, findings);
     if (strlen(findings) >= sizeof event->findings && strrchr(event->findings, ' ')) {
         *strrchr(event->findings, ' ') = '\0';
@@ -296,11 +296,12 @@ static void take(struct registry *registry, struct vm *vm, const struct health_j
     }
     watch->sequence = vm->health.sequence;
     watch->generation = vm->generation;
-    watch->time_s = registry->time_s;
+    watch->time_s = registry_now(registry).date_s;
     watch->measurement = judgement->measurement;
     memcpy(watch->pseudonym, vm->pseudonym, PSEUDONYM_SIZE);
-    response =
-        health_has_grace(vm, registry->time_s) ? HEALTH_IGNORE : count(&vm->policy.health, watch);
+    response = health_has_grace(vm, registry_now(registry).steady_s)
+                   ? HEALTH_IGNORE
+                   : count(&vm->policy.health, watch);
     if (response > HEALTH_NOTIFY && response > vm->health.response) {
         vm->health.response = response;
         vm->health.cause = item->property;
@@ -386,7 +387,7 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
             registry_wording(registry, LEVEL_OWNER_LISTS, "an owner", "its administrator"));
     }
     /* During a grace period, this command gives it another end. */
-    if (!is_suspended && !health_has_grace(vm, registry->time_s)) {
+    if (!is_suspended && !health_has_grace(vm, registry_now(registry).steady_s)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             health_holds(vm) ? "it is being terminated"
                                              : "it is not suspended for its health");
@@ -401,7 +402,7 @@ enum refusal_code health_resume(struct registry *registry, const struct command 
         vm_note(registry, vm, vm->state);
     }
     if (grace_s > 0) {
-        vm->health.grace_until_s = registry->time_s + grace_s;
+        vm->health.grace_until_s = registry_now(registry).steady_s + grace_s;
         audit_number(registry, "grace", grace_s);
     }
     digest_touch_vm(registry, vm);

@@ -20,7 +20,7 @@ const struct health_watch *health_worst(const struct vm *vm, uint64_t now_s);
  * because the guest has not run since. */
 bool health_is_stale(const struct vm *vm, const struct health_watch *watch, uint64_t now_s);
 /* An owner has resumed it with a grace period, which lasts: bad verdicts are not counted. */
-bool health_has_grace(const struct vm *vm, uint64_t now_s);
+bool health_has_grace(const struct vm *vm, uint64_t steady_s);
 /* It runs again only by an owner's word. */
 bool health_holds(const struct vm *vm);
 

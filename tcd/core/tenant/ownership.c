@@ -59,7 +59,7 @@ void ownership_note_action(const struct registry *registry, struct vm *vm, enum 
     }
     action = &actions[count++];
     action->kind = kind;
-    action->time_s = registry->time_s;
+    action->time_s = registry_now(registry).date_s;
     if (user) {
         action->actor = user->key_id;
         action->by_operator = user->role == USER_OPERATOR;

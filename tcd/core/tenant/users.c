@@ -75,7 +75,7 @@ enum refusal_code user_add(struct registry *registry, const struct command *comm
         return state_refuse(registry, REFUSAL_LIMIT, "%u users", (unsigned)CORE_USER_COUNT_MAX);
     }
     user = user_new(&command->user_added.name, command->user_added.role, command->user_added.key);
-    user->added_at_s = registry->time_s;
+    user->added_at_s = registry_now(registry).date_s;
     user->sponsor = sponsor_for(registry, &command->actor, user->role);
     lost_history_add_user(registry, user);
     user_insert(registry, user);
@@ -144,7 +144,7 @@ void users_of_manifest(struct registry *registry, const struct manifest_facts *f
         user = user_new(&entry->name, entry->role, (struct view){entry->key, entry->key_size});
         user->from_manifest = true;
         user->unreviewed_s = unreviewed_s[i];
-        user->added_at_s = registry->time_s;
+        user->added_at_s = registry_now(registry).date_s;
         user_insert(registry, user);
         digest_touch_user(registry, user);
     }

@@ -89,7 +89,8 @@ void guest_stopped(struct registry *registry, struct vm *vm, const struct node *
     if (command->vm.cause == STOP_FAILED && node->registration.id != vm->owner.registration) {
         const uint64_t grant_s = node->registration.lease_s + vm->policy.after_ms / 1000;
 
-        vm->guest.cards_held_until_s = registry->time_s + grant_s * 21 / 20 + UNSEEN_MARGIN_S;
+        vm->guest.cards_held_until_s =
+            registry_now(registry).steady_s + grant_s * 21 / 20 + UNSEEN_MARGIN_S;
     }
     if (words.size > 0 && account_has_room_for_last_words(registry, vm, words.size)) {
         account_remove(registry, vm);
@@ -143,7 +144,7 @@ enum refusal_code guest_rebooted(struct registry *registry, const struct command
         return state_refuse(registry, REFUSAL_WRONG_STATE, "that reboot is not waited for");
     }
     vm->guest.reboot_requested = false;
-    vm->guest.rebooted_at_s = registry->time_s;
+    vm->guest.rebooted_at_s = registry_now(registry).date_s;
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
 }

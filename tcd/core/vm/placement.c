@@ -270,7 +270,7 @@ static bool has_leftover_on(const struct vm *vm, const struct node *node)
 
 static bool is_bound(const struct registry *registry, const struct placement_demand *demand)
 {
-    return registry_time_s(registry) < demand->disk_node_until_s;
+    return registry_now(registry).steady_s < demand->disk_node_until_s;
 }
 
 enum objection placement_objection(const struct registry *registry, const struct node *node,

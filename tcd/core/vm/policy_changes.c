@@ -84,10 +84,11 @@ static enum status check_networks(const struct registry *registry, const struct 
     const unsigned gained = cards_address_count(registry, &plan->added);
     const unsigned freed = cards_address_count(registry, &plan->removed);
 
-    if (plan->removed.network_count > 0 && vm->guest.cards_held_until_s > registry->time_s) {
+    if (plan->removed.network_count > 0 &&
+        vm->guest.cards_held_until_s > registry_now(registry).steady_s) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,
                       "an earlier copy of the VM may use its addresses for another %" PRIu64 " s",
-                      vm->guest.cards_held_until_s - registry->time_s);
+                      vm->guest.cards_held_until_s - registry_now(registry).steady_s);
     }
     return quota_check_addresses(registry, vm, gained > freed ? gained - freed : 0, ret_refusal);
 }

@@ -3,6 +3,7 @@
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/vms.h"
 
+#include "lib/base/arithmetic.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/nodes.h"
@@ -473,7 +474,7 @@ void vm_bury(struct registry *registry, struct vm *vm, bool keeps_files)
     health_forget(vm);
     labels_forget(vm);
     vm_backups_forget(vm);
-    if (vm->guest.cards_held_until_s <= registry->time_s) {
+    if (vm->guest.cards_held_until_s <= registry_now(registry).steady_s) {
         cards_take_back(registry, &vm->guest);
     }
     vm_decide(registry, vm, VM_DELETED);
@@ -574,8 +575,11 @@ enum refusal_code vm_copy_destroyed(struct registry *registry, const struct comm
 bool registry_vm_is_purgeable(const struct registry *registry, const struct vm *vm,
                               uint64_t horizon_s)
 {
+    const uint64_t steady_s =
+        registry->level >= LEVEL_STEADY_CLOCK ? registry_now(registry).steady_s : horizon_s;
+
     return vm->state == VM_DELETED && vm->ticket_expiry_s <= horizon_s &&
-           ownership_notice_until_s(vm) <= horizon_s && vm->guest.cards_held_until_s <= horizon_s &&
+           ownership_notice_until_s(vm) <= horizon_s && vm->guest.cards_held_until_s <= steady_s &&
            disk_owners_needed_until_s(&vm->disk, vm->changed_at_s) <= horizon_s &&
            !disk_awaits_erasure(registry, &vm->disk);
 }
@@ -608,9 +612,14 @@ enum refusal_code tombstones_purge(struct registry *registry, const struct comma
     if (horizon_s <= registry->tombstone_horizon_s) {
         return state_refuse(registry, REFUSAL_ALREADY_EXISTS, "purged up to later");
     }
-    registry->tombstone_horizon_s = horizon_s;
+    /* Only the purged tickets have to be refused. A horizon from a wrong date would refuse all. */
+    if (registry->level < LEVEL_STEADY_CLOCK) {
+        registry->tombstone_horizon_s = horizon_s;
+    }
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (registry_vm_is_purgeable(registry, vm, horizon_s)) {
+            registry->tombstone_horizon_s =
+                max_u64(registry->tombstone_horizon_s, vm->ticket_expiry_s);
             purge_note(registry, vm);
             cards_take_back(registry, &vm->guest);
             account_remove_tombstone(registry, &vm->customer, TOMBSTONE_VM);

@@ -406,7 +406,7 @@ void vm_audit(struct registry *registry, const struct vm *vm)
 void vm_note(struct registry *registry, struct vm *vm, enum vm_state state)
 {
     vm_set_state(registry, vm, state);
-    vm->changed_at_s = registry->time_s;
+    vm->changed_at_s = registry_now(registry).date_s;
     registry->made_generation = vm->generation;
     audit_begin(registry);
     vm_audit(registry, vm);

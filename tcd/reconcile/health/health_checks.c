@@ -214,12 +214,14 @@ void health_checks_receive(struct health_checks *health, const struct node *node
 /* --- its beginning --- */
 
 /* Otherwise a long period would prolong a grace period. */
-static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property property)
+static bool awaits_verdict_after_grace(const struct vm *vm, enum health_property property,
+                                       struct moment now)
 {
     const struct health_watch *watch = health_watch_of(vm, property);
 
-    return watch && watch->time_s < vm->health.grace_until_s &&
-           !health_has_grace(vm, time_wall_s());
+    return watch && vm->health.grace_until_s != 0 &&
+           watch->time_s < moment_date_of(now, vm->health.grace_until_s) &&
+           !health_has_grace(vm, now.steady_s);
 }
 
 /*
@@ -246,7 +248,7 @@ static uint64_t due_for_tokens_ms(const struct vm *vm, const struct health_recor
 }
 
 static uint64_t property_due_ms(const struct vm *vm, const struct health_record *record,
-                                enum health_property property)
+                                enum health_property property, struct moment now)
 {
     const uint64_t period_ms = health_period_s(vm, property) * UINT64_C(1000);
     const uint64_t checked_ms = record->checked_ms[property];
@@ -254,7 +256,7 @@ static uint64_t property_due_ms(const struct vm *vm, const struct health_record 
     if (period_ms == 0) {
         return AGENDA_NEVER;
     }
-    if (checked_ms == 0 || awaits_verdict_after_grace(vm, property)) {
+    if (checked_ms == 0 || awaits_verdict_after_grace(vm, property, now)) {
         return 0;
     }
     return min_u64(checked_ms + period_ms, due_for_tokens_ms(vm, record, property));
@@ -272,7 +274,9 @@ static bool check_plan(const struct health_checks *health, const struct vm *vm,
     struct sha256 hash;
 
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
-        check.judges[property] = health->context->now_ms >= property_due_ms(vm, record, property);
+        check.judges[property] =
+            health->context->now_ms >=
+            property_due_ms(vm, record, property, consensus_now(health->context->consensus));
         for (unsigned i = 0; i < record->question_count; i++) {
             check.judges[property] |= record->questions[i].wants[property];
         }
@@ -366,12 +370,13 @@ static uint64_t next_due_ms(const struct health_checks *health, const struct vm 
 {
     uint64_t due_ms = AGENDA_NEVER;
 
-    /* A grace period ends by the wall clock, which can be set. */
-    if (record->question_count > 0 || health_has_grace(vm, time_wall_s())) {
+    if (record->question_count > 0 ||
+        health_has_grace(vm, consensus_now(health->context->consensus).steady_s)) {
         return health->context->now_ms;
     }
     for (enum health_property property = 0; property < PROPERTY_COUNT; property++) {
-        due_ms = min_u64(due_ms, property_due_ms(vm, record, property));
+        due_ms = min_u64(due_ms, property_due_ms(vm, record, property,
+                                                 consensus_now(health->context->consensus)));
     }
     return max_u64(due_ms, health->context->now_ms);
 }

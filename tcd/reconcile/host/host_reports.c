@@ -246,7 +246,7 @@ void host_reports_tick(struct host_reports *hosts)
 static bool is_about_to_report(const struct node *node, uint64_t now_s)
 {
     return node->registration.live && node->host.accelerator[0] == '\0' &&
-           now_s < node->registration.registered_at_s + REPORT_PATIENCE_S;
+           date_is_recent(node->registration.registered_at_s, now_s, REPORT_PATIENCE_S - 1);
 }
 
 bool host_reports_await(struct host_reports *hosts, hosts_awaited done, void *argument)

@@ -1,5 +1,6 @@
 #include "tcd/reconcile/token/token_rules.h"
 
+#include "lib/base/arithmetic.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
@@ -11,8 +12,8 @@ static bool is_current(const struct vm *vm, const struct health_watch *watch, ui
 {
     const uint64_t period_s = health_policy_period_s(&vm->policy.health, watch->property);
 
-    return watch->generation == vm->generation && (now_s <= watch->time_s + 2 * period_s ||
-                                                   now_s <= watch->time_s + VERDICT_LIFETIME_MIN_S);
+    return watch->generation == vm->generation &&
+           date_is_recent(watch->time_s, now_s, max_u64(2 * period_s, VERDICT_LIFETIME_MIN_S));
 }
 
 static enum token_decision decide_by_verdicts(const struct vm *vm, uint64_t now_s)

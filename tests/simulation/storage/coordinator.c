@@ -64,7 +64,7 @@ unsigned node_number(uint64_t node_id)
 
 const struct outcome *coordinator_commit(struct command command)
 {
-    command.time_s = now_s();
+    command.time_s = command.steady_s = now_s();
     if (registry_apply(core.registry, &command, &core.outcome) == REFUSAL_NONE) {
         oracle_committed(&command);
         if (leader.reconciler && !leader.follows) {

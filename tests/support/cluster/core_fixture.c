@@ -313,6 +313,8 @@ enum refusal_code fixture_apply(struct registry *registry, const struct command 
 
     ASSERT(command_encode(command, &bytes) == STATUS_OK);
     ASSERT(command_decode(bytes_view(&bytes), &decoded) == STATUS_OK);
+    /* The date is right unless a test sets both clocks. */
+    decoded->steady_s = decoded->steady_s ?: decoded->time_s;
     return registry_apply(registry, decoded, ret_outcome);
 }
 
