@@ -80,22 +80,40 @@ void backup_places_expire(struct vm_backups *backups, const struct kept_backup *
     backups->expired[backups->expired_count++].time_s = backup->time_s;
 }
 
+/* A bucket that locks files for a time refuses the newest backups, which would keep the older ones
+ * from ever being tried. Returns false if the oldest is the one that was refused. */
+static bool oldest_try_next(struct vm_backups *backups)
+{
+    struct expired_backup *last = &backups->expired[backups->expired_count - 1], *oldest = last;
+    struct expired_backup moved;
+
+    for (struct expired_backup *at = backups->expired; at < last; at++) {
+        oldest = at->time_s < oldest->time_s ? at : oldest;
+    }
+    moved = *oldest;
+    memmove(oldest, oldest + 1, (size_t)(last - oldest) * sizeof *oldest);
+    *last = moved;
+    return oldest != last;
+}
+
 enum refusal_code vm_backups_removed(struct registry *registry, const struct command *command)
 {
     struct vm *vm = vm_of_command(registry, command);
     struct vm_backups *backups = &vm->backups;
+    const bool is_refused = command->backup.detail[0] != '\0';
 
     if (backups->expired_count == 0 ||
         backups->expired[backups->expired_count - 1].time_s != command->backup.time_s) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "that backup is not the next to go");
     }
-    backups->removal_has_failed = command->backup.detail[0] != '\0';
-    if (!backups->removal_has_failed && --backups->expired_count == 0) {
+    backups->removal_has_failed =
+        is_refused && !(registry->level >= LEVEL_BACKUP_PLACES && oldest_try_next(backups));
+    if (!is_refused && --backups->expired_count == 0) {
         free(TAKE(backups->expired));
     }
     vm_note_aside(registry, vm);
     audit_number(registry, "backup", command->backup.time_s);
-    if (backups->removal_has_failed) {
+    if (is_refused) {
         audit_text(registry, "detail", command->backup.detail);
     }
     return REFUSAL_NONE;

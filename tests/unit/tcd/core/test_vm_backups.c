@@ -251,6 +251,26 @@ TEST(a_removal_that_the_bucket_refuses_is_tried_again_after_the_next_backup)
     assert_int_equal(backups()->expired_count, 1);
 }
 
+TEST(a_backup_that_is_still_locked_does_not_keep_older_ones_from_being_removed)
+{
+    struct command locked;
+
+    run_scheduled();
+    for (unsigned i = 0; i < 4; i++) {
+        back_up();
+    }
+    locked = BACKUP(REMOVED);
+    strcpy(locked.backup.detail, "locked");
+    assert_done(locked);
+    assert_false(backups()->removal_has_failed);
+    fixture_restore(&fixture);
+    assert_true(BACKUP(REMOVED).backup.time_s < locked.backup.time_s);
+    assert_done(BACKUP(REMOVED));
+    assert_done(locked);
+    assert_true(backups()->removal_has_failed);
+    assert_int_equal(backups()->expired_count, 1);
+}
+
 TEST(a_failure_neither_expires_a_backup_nor_moves_the_base)
 {
     run_scheduled();
