@@ -185,7 +185,7 @@ TESTS += %D%/disks/storage_marks.bats
 TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats
 # Scheduled incremental backups.
 TESTS += %D%/backups/scheduled.bats
-LONG_TESTS += %D%/backups/scheduled_faults.bats
+LONG_TESTS += %D%/backups/scheduled_faults.bats %D%/backups/rgw.bats
 LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.
 TESTS += %D%/suspend/suspend.bats
