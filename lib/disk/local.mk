@@ -6,6 +6,7 @@ lib_disk_libdisk_a_SOURCES = \
 	%D%/store_image.h \
 	%D%/store_archive.c %D%/store_archive.h \
 	%D%/store_changes.c %D%/store_changes.h \
+	%D%/store_increment.c %D%/store_increment.h \
 	%D%/store_part.c %D%/store_part.h \
 	%D%/store_bytes.h \
 	%D%/store_format.c %D%/store_format.h \

@@ -29,18 +29,6 @@ static enum status block_select(const struct change_search *search, struct store
     return search->changes->select(search->changes->argument, place.file, place.block);
 }
 
-static enum status page_read(const struct change_search *search, struct store_place place,
-                             const struct store_reference *reference, uint8_t *ret_page)
-{
-    const struct store_files *files = &search->changes->files;
-    struct digest digest;
-
-    TRY(files->read(files->argument, place.file, place.block * STORE_BLOCK_SIZE, ret_page,
-                    STORE_BLOCK_SIZE));
-    digest = sha256((struct view){ret_page, STORE_BLOCK_SIZE});
-    return digest_equal(&digest, &reference->digest) ? STATUS_OK : STATUS_UNTRUSTED;
-}
-
 static enum status leaf_select(const struct change_search *search, bool *has_changed)
 {
     for (size_t slot = 0; slot < STORE_LEAF_SLOTS; slot++) {
@@ -70,7 +58,8 @@ static enum status tree_select(struct change_search *search, unsigned level, uin
     if (digest_is_zero(&reference.digest)) {
         return STATUS_OK;
     }
-    TRY(page_read(search, place, &reference, search->pages[level]));
+    TRY(store_tree_read_page(&search->changes->files, level, index, &reference,
+                             search->pages[level]));
     if (level == 0) {
         TRY(leaf_select(search, &is_needed));
     }
@@ -93,10 +82,10 @@ static enum status older_pages_select(struct change_search *search, unsigned lev
         (digest_equal(&older.digest, &newer.digest) && older.second_place == newer.second_place)) {
         return STATUS_OK;
     }
-    TRY(page_read(search, place, &older, search->pages[level]));
+    TRY(store_tree_read_page(&search->changes->files, level, index, &older, search->pages[level]));
     if (level > 0) {
-        TRY(page_read(search, store_tree_place(level, index, newer.second_place), &newer,
-                      search->newer_pages[level]));
+        TRY(store_tree_read_page(&search->changes->files, level, index, &newer,
+                                 search->newer_pages[level]));
     }
     for (size_t slot = 0; level > 0 && slot < STORE_PAGE_SLOTS; slot++) {
         TRY(older_pages_select(search, level - 1, index * STORE_PAGE_SLOTS + slot,

@@ -11,7 +11,7 @@ static struct digest checksum_of(const char *name, struct view archive)
     return sha256_list(pieces, ARRAY_SIZE(pieces));
 }
 
-static int places_compare(const void *one, const void *other)
+int store_place_compare(const void *one, const void *other)
 {
     const struct store_place *left = one, *right = other;
 
@@ -29,7 +29,7 @@ enum status store_part_pack(struct store_part *part, const struct store_files *f
     struct digest checksum;
 
     memcpy(buffer, (const uint8_t *)STORE_ARCHIVE_MAGIC, STORE_ARCHIVE_MAGIC_SIZE);
-    qsort(part->places, part->count, sizeof *part->places, places_compare);
+    qsort(part->places, part->count, sizeof *part->places, store_place_compare);
     while (at < end) {
         const struct store_place first = *at;
         struct store_extent extent = {first.file, first.block * STORE_BLOCK_SIZE, 0};

@@ -24,6 +24,8 @@ struct store_part {
     struct store_place places[STORE_PART_BLOCKS_MAX];
 };
 
+/* For qsort(): the order of the blocks in a part. */
+int store_place_compare(const void *one, const void *other);
 /* Reads the part's blocks into `buffer`, which has STORE_PART_SIZE_MAX bytes, and empties the part.
  * *ret_bytes points into the buffer. Fails as the files' read() does. */
 WARN_UNUSED enum status store_part_pack(struct store_part *part, const struct store_files *files,

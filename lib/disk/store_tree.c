@@ -114,6 +114,18 @@ struct store_place store_tree_place(unsigned level, uint64_t index, bool second_
                                 page_offset(name, second_place) / STORE_BLOCK_SIZE};
 }
 
+enum status store_tree_read_page(const struct store_files *files, unsigned level, uint64_t index,
+                                 const struct store_reference *reference, uint8_t *ret_page)
+{
+    const struct page_name name = {level, index};
+    struct digest digest;
+
+    TRY(files->read(files->argument, page_file(name), page_offset(name, reference->second_place),
+                    ret_page, STORE_BLOCK_SIZE));
+    digest = sha256((struct view){ret_page, STORE_BLOCK_SIZE});
+    return digest_equal(&digest, &reference->digest) ? STATUS_OK : STATUS_UNTRUSTED;
+}
+
 static bool is_named(const struct cached_page *page, struct page_name name)
 {
     return page && page->name.level == name.level && page->name.index == name.index;
@@ -185,21 +197,13 @@ static void cache_keep(struct store_tree *tree, struct page_name name, const str
 static enum status page_load(struct store_tree *tree, struct page_name name,
                              const struct store_reference *reference, const uint8_t **ret_page)
 {
-    struct digest digest;
-
     *ret_page = cache_find(tree, name, &reference->digest);
     if (*ret_page) {
         return STATUS_OK;
     }
     tree->last_leaf = NULL;
-    TRY(tree->files->read(tree->files->argument, page_file(name),
-                          page_offset(name, reference->second_place), tree->incoming,
-                          STORE_BLOCK_SIZE));
-    digest = sha256(VIEW_OF_ARRAY(tree->incoming));
-    if (!digest_equal(&digest, &reference->digest)) {
-        return STATUS_UNTRUSTED;
-    }
-    cache_keep(tree, name, &digest, tree->incoming);
+    TRY(store_tree_read_page(tree->files, name.level, name.index, reference, tree->incoming));
+    cache_keep(tree, name, &reference->digest, tree->incoming);
     *ret_page = tree->incoming;
     return STATUS_OK;
 }

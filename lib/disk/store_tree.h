@@ -12,6 +12,11 @@ enum { STORE_TREE_LEVELS = 5 }; /* Leaves are level 0. */
 
 /* Where a page lies. `index` counts within its level. */
 struct store_place store_tree_place(unsigned level, uint64_t index, bool second_place);
+/* Reads one page, without a cache. STATUS_UNTRUSTED: it is not the reference's. */
+WARN_UNUSED enum status store_tree_read_page(const struct store_files *files, unsigned level,
+                                             uint64_t index,
+                                             const struct store_reference *reference,
+                                             uint8_t *ret_page);
 
 struct store_tree;
 
