@@ -102,6 +102,7 @@ nodeagent_disk_libdiskserver_a_SOURCES = \
 	%D%/helpers/disk/disk_frame.c %D%/helpers/disk/disk_frame.h \
 	%D%/helpers/disk/disk_layer.c %D%/helpers/disk/disk_layer.h \
 	%D%/helpers/disk/disk_mirror.c %D%/helpers/disk/disk_mirror.h \
+	%D%/helpers/disk/disk_pack.c %D%/helpers/disk/disk_pack.h \
 	%D%/helpers/disk/disk_queue.c %D%/helpers/disk/disk_queue.h \
 	%D%/helpers/disk/disk_receiver.c %D%/helpers/disk/disk_receiver.h \
 	%D%/helpers/disk/disk_sender.c %D%/helpers/disk/disk_sender.h \
@@ -119,6 +120,11 @@ sbin_PROGRAMS += nodeagent/launcher/tccp-disk
 nodeagent_launcher_tccp_disk_SOURCES = %D%/helpers/disk/main.c
 nodeagent_launcher_tccp_disk_LDADD = $(VERSION_STAMP) $(LINK_DISK_SERVER) $(LINK_DAEMON)
 dist_man_MANS += docs/man/tccp-disk.8
+# So does the agent, which needs a link for that until both are installed.
+EXTRA_nodeagent_nodeagent_DEPENDENCIES = nodeagent/tccp-disk
+CLEANFILES += nodeagent/tccp-disk
+nodeagent/tccp-disk: | nodeagent/launcher/tccp-disk$(EXEEXT)
+	$(AM_V_GEN)ln -sf launcher/tccp-disk$(EXEEXT) $@
 
 # Virtual TPMs. The launcher looks for the program beside its own.
 sbin_PROGRAMS += nodeagent/launcher/tccp-tpm
@@ -256,6 +262,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
 	%D%/host/resources.c %D%/host/resources.h \
 	%D%/image/backup_upload.c %D%/image/backup_upload.h \
+	%D%/image/disk_packer.c %D%/image/disk_packer.h %D%/image/pack_call.h \
 	%D%/image/export_upload.c %D%/image/export_upload.h \
 	%D%/image/file_search.c %D%/image/file_search.h \
 	%D%/image/image_cache.c %D%/image/image_cache.h \

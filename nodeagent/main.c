@@ -2,6 +2,7 @@
 #include "nodeagent/check_command.h"
 #include "nodeagent/config.h"
 #include "nodeagent/image/fetch_call.h"
+#include "nodeagent/image/pack_call.h"
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/mark_command.h"
 #include "nodeagent/qemu/launcher_client.h"
@@ -219,7 +220,7 @@ struct program {
     int port_fd;            /* -1: it has no networks */
     struct vms *vms;        /* NULL with --try */
     struct ceph_pool *pool; /* NULL: it has none */
-    char fetch_program[PATH_MAX], pool_program[PATH_MAX], disks[PATH_MAX];
+    char fetch_program[PATH_MAX], pack_program[PATH_MAX], pool_program[PATH_MAX], disks[PATH_MAX];
     struct storage_directory directories[STORAGE_ROLE_COUNT];
     struct storage storages[STORAGE_ROLE_COUNT], default_storage;
     struct storage_watch *storage;
@@ -520,6 +521,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
     (void)snprintf(folder, sizeof folder, "%s/" VMS_NAME, config->state_directory);
     (void)snprintf(images, sizeof images, "%s/" IMAGES_NAME, config->state_directory);
     helper_path_find(FETCH_PROGRAM, program->fetch_program);
+    helper_path_find(PACK_PROGRAM, program->pack_program);
     TRY(storage_begin(program));
     return vms_open(
         &(struct vms_config){
@@ -530,7 +532,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .images = {images,
                        config->image_cache_size,
                        {program->fetch_program, config->image_networks, config->image_ca_path,
-                        config->image_patience_s, config->state_directory},
+                        config->image_patience_s, config->state_directory, program->pack_program},
                        config->requires_verity},
             .shared_folder =
                 config->shared_directory ? program->directories[STORAGE_SHARED].marked_path : NULL,

@@ -1,15 +1,18 @@
 /*
  * Runs the steps of incremental backups that the leader orders (proto/vm_backup.proto).
  *
- * Invariant: the logins come with each order, and are kept only as long as the job.
+ * Invariant: the logins and the keys come with each order, and are kept only as long as the job.
  */
 #include "lib/base/message.h"
+#include "lib/crypto/hpke.h"
+#include "lib/protocol/wire/sealing.h"
 #include "nodeagent/disk/disk_internal.h"
 #include "nodeagent/image/backup_upload.h"
 
 struct backup_job {
     struct disk_job job;
     Tccp__VmBackupOrder *order;
+    struct secret keys;
     struct backup_upload upload;
 };
 
@@ -34,9 +37,27 @@ static bool backup_lasts(void *job)
     return !atomic_load(&((struct disk_job *)job)->is_cancelled);
 }
 
+static enum status keys_open(struct backup_job *backup)
+{
+    OWN(bytes) struct bytes info = {0};
+    struct registrant_identity identity;
+
+    TRY(uplink_identity(backup->job.uplink, &identity));
+    TRY(sealing_info(SEALING_BACKUP, &identity.scope, &info));
+    return hpke_open(identity.tk_kem, bytes_view(&info), protobuf_view(backup->order->vm),
+                     protobuf_view(backup->order->sealed_keys), &backup->keys);
+}
+
 static enum status backup_work(struct disk_job *job)
 {
-    return backup_upload_run(&((struct backup_job *)job)->upload, &job->refusal);
+    struct backup_job *backup = (struct backup_job *)job;
+
+    if (backup->order->sealed_keys.len > 0 &&
+        backup->keys.size != backup->order->n_disks * STORE_KEY_SIZE) {
+        return refuse(&job->refusal, REFUSAL_TICKET, "the node cannot open the keys of the disks");
+    }
+    backup->upload.keys = secret_view(&backup->keys);
+    return backup_upload_run(&backup->upload, &job->refusal);
 }
 
 static void backup_report(struct disk_job *job, enum disk_job_outcome outcome)
@@ -55,11 +76,15 @@ static void backup_report(struct disk_job *job, enum disk_job_outcome outcome)
     if (report.has_failed) {
         log_vm_refusal("backup-failed", &job->task.vm, job->status, &job->refusal);
         report.is_outage = backup->upload.is_outage;
-        report.lacks_base = backup->upload.lacks_base;
+        report.lacks_base = backup->upload.damaged_s != 0;
+        report.damaged_s = backup->upload.damaged_s;
         report.detail = protobuf_string(job->status == STATUS_REFUSED ? job->refusal.detail
                                                                       : status_text(job->status));
     } else if (!report.is_done) {
         report.detail = protobuf_string(reason.text);
+    } else {
+        report.is_authenticated = backup->upload.keys.size > 0;
+        report.manifest_size = backup->upload.manifest_size;
     }
     for (size_t i = 0; report.is_done && i < backup->order->n_disks; i++) {
         const struct fetch_backup *result = &backup->upload.archives[i];
@@ -81,7 +106,8 @@ static bool backup_is_repeated_by(const struct disk_job *job, const struct disk_
     const Tccp__VmBackupOrder *one = ((const struct backup_job *)job)->order;
     const Tccp__VmBackupOrder *other = ((const struct backup_job *)order)->order;
 
-    return one->step == other->step && strcmp(one->store->login, other->store->login) == 0 &&
+    return one->step == other->step && one->sealed_keys.len == other->sealed_keys.len &&
+           strcmp(one->store->login, other->store->login) == 0 &&
            strcmp(one->store->session_token, other->store->session_token) == 0;
 }
 
@@ -90,6 +116,7 @@ static void backup_release(struct disk_job *job)
     struct backup_job *backup = (struct backup_job *)job;
 
     image_store_wipe(&backup->upload.watch.store);
+    secret_free(&backup->keys);
     backup_order_cleanup(&backup->order);
 }
 
@@ -130,5 +157,12 @@ void disk_service_order_backup(struct disk_service *service, struct view payload
                                .argument = &backup->job,
                                .watch = TRANSFER_WATCH_INIT};
     backup->order = TAKE(order);
-    (void)disk_job_submit(&backup->job);
+    if (disk_job_admit(&backup->job) != DISK_JOB_STARTED) {
+        return;
+    }
+    /* Only this thread may use the node's key. The job reports a failure. */
+    if (backup->order->sealed_keys.len > 0) {
+        (void)keys_open(backup);
+    }
+    (void)disk_job_run(&backup->job);
 }

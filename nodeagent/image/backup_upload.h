@@ -1,10 +1,13 @@
 /*
- * Carries out one step of an incremental backup, by running tccp-fetch. Blocks: for a worker's
- * thread.
+ * Carries out one step of an incremental backup, by running tccp-disk and tccp-fetch. Blocks: for a
+ * worker's thread.
  *
  * Invariants:
- * - No key of the VM is involved. Everything that is uploaded is what the operator can read anyway.
- * - tccp-fetch gets no descriptor that can write to a snapshot.
+ * - tccp-fetch gets no key, and no descriptor that can write to a snapshot. Everything that is
+ *   uploaded is what the operator can read anyway.
+ * - With keys, the upload succeeds only if all of it was authenticated (disk_packer.h).
+ * - The last step succeeds only if the destination has all that the order names. Only the
+ *   destination's own answer shows that something is missing, and never a failed request.
  * - A file of the image is uploaded only if it has the digest that the order names.
  * - A step can be repeated, and then skips what the destination already has.
  */
@@ -20,6 +23,7 @@ struct backup_upload {
     const struct download_settings *settings;
     const Tccp__VmBackupOrder *order; /* backup_order_is_valid() */
     const struct storage *storage;    /* of all the disks; NULL if the node lacks it */
+    struct view keys;                 /* STORE_KEY_SIZE bytes for each disk, or empty */
     bool (*lasts)(void *argument);    /* Asked a few times a second; false ends the step. */
     void *argument;
 
@@ -29,8 +33,9 @@ struct backup_upload {
 
     /* The results. */
     struct fetch_backup archives[DISK_SLOT_COUNT];
-    bool is_outage;  /* The destination did not answer. */
-    bool lacks_base; /* It no longer has a backup that this one would continue. */
+    uint64_t manifest_size;
+    uint64_t damaged_s; /* a backup that this one would continue, and that has lost a file */
+    bool is_outage;     /* The destination did not answer. */
 };
 
 /* STATUS_CLOSED: lasts() has ended it. A refusal's detail is for the VM's owners. */

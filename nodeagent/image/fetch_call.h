@@ -21,14 +21,23 @@ struct fetch_progress {
 };
 
 /* In the modes for backups, the second input is the PEM of the CAs to trust, or empty. The file to
- * upload follows it, or with --changes the four files of the snapshot. */
+ * upload follows it, or with --changes the snapshot's descriptors, with --parts the socket and the
+ * memory of pack_call.h, and with --check an array of struct fetch_expected. */
 enum { FETCH_BACKUP_CA_FD = FETCH_INPUT_FD + 1 };
-/* Their output. Only --changes writes more than the progress. */
+/* A file, or a directory whose files have this size together. */
+struct fetch_expected {
+    char name[80]; /* relative to the argument NAME */
+    uint64_t size; /* 0: any */
+    bool is_directory;
+};
+/* Their output. Only --changes and --check write more than the progress. */
 struct fetch_backup {
     struct fetch_progress progress;
     uint64_t next_since, sequence; /* as in lib/disk/store_changes.h */
     struct digest digest;          /* of the parts' checksums */
     uint32_t part_count;
+    uint64_t
+        found_count; /* --check stops at the first entry that is missing or has another size. */
 };
 
 enum fetch_exit {

@@ -119,9 +119,8 @@ static int inputs_place(const struct fetcher_call *call, posix_spawn_file_action
     return error ?: posix_spawn_file_actions_addclosefrom_np(actions, FETCH_INPUT_FD + count);
 }
 
-/* It gets the call's descriptors and environment, and nothing else of the agent's. An errno. */
-static int fetcher_start(const char *const *arguments, const struct fetcher_call *call,
-                         int words_fd, pid_t *ret_pid)
+int image_source_spawn(const char *const *arguments, const struct fetcher_call *call, int words_fd,
+                       pid_t *ret_pid)
 {
     const int output_fd = call->output_fd >= 0 ? call->output_fd : words_fd;
     char *const environment[] = {call->variable, NULL};
@@ -202,7 +201,7 @@ static enum status fetcher_run(const char *const *arguments, const struct fetche
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return STATUS_IO;
     }
-    error = fetcher_start(arguments, call, ends[1], &pid);
+    error = image_source_spawn(arguments, call, ends[1], &pid);
     (void)close(ends[1]);
     if (error != 0) {
         (void)close(ends[0]);

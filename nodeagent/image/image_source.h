@@ -9,6 +9,8 @@
 #include "lib/protocol/image/image_manifest.h"
 #include "nodeagent/image/transfer_watch.h"
 
+#include <sys/types.h>
+
 /* A manifest states no size of its kernel profile, which is asked for as a blob of the size 0. */
 static inline uint64_t image_blob_size_max(const struct image_blob *blob)
 {
@@ -22,6 +24,7 @@ struct download_settings {
     const char *ca_path;  /* NULL: the system's */
     unsigned patience_s;
     const char *scratch_directory; /* for a file on its way to a backup */
+    const char *pack_program;      /* tccp-disk */
 };
 
 /* Asked a few times a second during what takes long: is it still needed? */
@@ -56,6 +59,10 @@ struct fetcher_call {
     const struct image_interest *interest; /* NULL: it lasts */
     int *ret_exit_status;                  /* is set if it fails; may be NULL */
 };
+/* Starts any helper with the call's descriptors and environment, and nothing else of the agent's.
+ * `words_fd` becomes its standard error. Returns an errno. */
+int image_source_spawn(const char *const *arguments, const struct fetcher_call *call, int words_fd,
+                       pid_t *ret_pid);
 /* Returns the first input of a call that uses the login, or -1. */
 int image_source_store_input(const struct image_store *store);
 /* Results as of image_source_read(). */

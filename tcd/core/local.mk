@@ -22,6 +22,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/disk/disk_records.c \
 	%D%/disk/disk_snapshots.c %D%/disk/disk_snapshots.h \
 	%D%/disk/thin_backups.c %D%/disk/thin_backups.h \
+	%D%/disk/backup_checks.c %D%/disk/backup_checks.h \
 	%D%/disk/vm_backups.c %D%/disk/vm_backups.h \
 	%D%/disk/disk_waits.c \
 	%D%/disk/disks.c %D%/disk/disks.h \

@@ -476,8 +476,9 @@ struct backup_attempt {
     struct moment began; /* zero below LEVEL_STEADY_CLOCK */
     uint64_t answers;    /* the last request from before it began */
     uint32_t disk_count;
-    uint64_t cut_generation; /* at which its first snapshot was taken; 0: none was yet */
-    bool is_interrupted;     /* It has to start again, which does not count as a failure. */
+    uint64_t cut_generation;     /* at which its first snapshot was taken; 0: none was yet */
+    uint64_t keyed_registration; /* that may have the keys of the disks; 0: none */
+    bool is_interrupted;         /* It has to start again, which does not count as a failure. */
 };
 
 /* See vm_backups.h. Without a plan, all but last_s is zero. */

@@ -12,6 +12,7 @@
 #include "tcd/core/cluster/references.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/backup_checks.h"
 #include "tcd/core/disk/detached_moves.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_heirs.h"
@@ -346,6 +347,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_BACKUP_REQUESTED] = vm_backups_request,
     [COMMAND_VM_BACKUPS_REVIEWED] = vm_backups_review,
     [COMMAND_VM_BACKUP_BEGUN] = vm_backups_begin,
+    [COMMAND_VM_BACKUP_KEYS_RELEASED] = backup_checks_release_keys,
     [COMMAND_VM_BACKUP_MADE] = vm_backups_made,
     [COMMAND_VM_BACKUP_FAILED] = vm_backups_failed,
     [COMMAND_VM_BACKUP_REMOVED] = vm_backups_removed,

@@ -71,6 +71,7 @@ static const struct {
     [COMMAND_VM_BACKUP_SCHEDULED] = {"backup schedule changed", NORMAL},
     [COMMAND_VM_BACKUP_REQUESTED] = {NULL, ROUTINE},
     [COMMAND_VM_BACKUP_BEGUN] = {"backup due", NORMAL},
+    [COMMAND_VM_BACKUP_KEYS_RELEASED] = {NULL, ROUTINE},
     [COMMAND_VM_BACKUP_MADE] = {"backed up", NORMAL},
     [COMMAND_VM_BACKUP_FAILED] = {"backup failed", WARNING},
     [COMMAND_VM_BACKUP_REMOVED] = {"old backup expired", NORMAL},

@@ -276,6 +276,7 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_BACKUP_SCHEDULED:
     case COMMAND_VM_BACKUP_REQUESTED:
     case COMMAND_VM_BACKUP_BEGUN:
+    case COMMAND_VM_BACKUP_KEYS_RELEASED:
     case COMMAND_VM_BACKUP_MADE:
     case COMMAND_VM_BACKUP_FAILED:
     case COMMAND_VM_BACKUP_REMOVED:

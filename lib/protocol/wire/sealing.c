@@ -19,6 +19,8 @@ static const char *sealing_tag(enum sealing sealing)
         return "tccp-volume";
     case SEALING_VTPM:
         return "tccp-vtpm";
+    case SEALING_BACKUP:
+        return "tccp-backup-keys";
     }
     ASSERT(!"a kind of sealing");
 }

@@ -18,6 +18,7 @@ enum sealing {
     SEALING_DISK,   /* "tccp-disk-owner": to the key of a second disk's owner; aad: the disk's id */
     SEALING_VOLUME, /* "tccp-volume": coordinator to a closed node's tk_kem */
     SEALING_VTPM,   /* "tccp-vtpm": coordinator to a node's tk_kem; aad: the VM's id */
+    SEALING_BACKUP, /* "tccp-backup-keys": coordinator to a node's tk_kem; aad: the VM's id */
 };
 
 WARN_UNUSED enum status sealing_info(enum sealing sealing, const struct scope *scope,

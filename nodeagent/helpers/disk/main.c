@@ -1,16 +1,20 @@
 /* tccp-disk: one VM's disks, between QEMU and their files. docs/man/tccp-disk.8 */
 #include "nodeagent/helpers/disk/disk_filter.h"
+#include "nodeagent/helpers/disk/disk_pack.h"
 #include "nodeagent/helpers/disk/disk_server.h"
 #include "nodeagent/helpers/disk/disk_variables.h"
 
 #include "lib/crypto/entropy.h"
 #include "lib/daemon/daemon.h"
 #include "nodeagent/launcher/sandbox.h"
+#include "nodeagent/storage/disk_reader.h"
 
 #include <config.h>
 
 #include <argp.h>
+#include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -105,12 +109,35 @@ static int run(const char *vm, bool has_uefi)
     return EXIT_DONE;
 }
 
+/* The agent starts this mode, with other descriptors than the launcher's. */
+static int pack(void)
+{
+    int fds[PACK_FD_DISK - PACK_FD_CONTROL + DISK_BACKUP_FD_COUNT];
+    const struct daemon_hardening hardening = {
+        .secret_heap_size = SECRET_HEAP_SIZE, .keep_fds = fds, .keep_fd_count = ARRAY_SIZE(fds)};
+    char error[DAEMON_ERROR_SIZE] = "it cannot confine itself";
+    uint8_t byte;
+
+    for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
+        fds[i] = PACK_FD_CONTROL + (int)i;
+    }
+    if (daemon_harden(&hardening, NULL, error) == STATUS_OK &&
+        prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0) {
+        entropy_fill(&byte, sizeof byte); /* See run(). */
+        if (disk_filter_enter() == STATUS_OK) {
+            return disk_pack_run() ? EXIT_DONE : EXIT_FAILED;
+        }
+    }
+    (void)fprintf(stderr, "tccp-disk: %s\n", error);
+    return EXIT_FAILED;
+}
+
 int main(int argc, char **argv)
 {
     const struct argp parser = {
         .options = option_list,
         .parser = option_parse,
-        .args_doc = "VM",
+        .args_doc = "VM\n--pack",
         .doc = "Encrypts and authenticates one VM's disks. tccp-launcher starts it."};
     const int fds[] = {SANDBOX_FD_CONTROL, SANDBOX_FD_VARIABLES, SANDBOX_FD_TPM,
                        QEMU_FD_FLASH_VARIABLES};
@@ -119,6 +146,9 @@ int main(int argc, char **argv)
     struct options options = {.log_level = LOG_NOTICE};
     char error[DAEMON_ERROR_SIZE];
 
+    if (argc == 2 && strcmp(argv[1], "--pack") == 0) {
+        _exit(pack());
+    }
     if (daemon_harden(&hardening, NULL, error) != STATUS_OK) {
         (void)fprintf(stderr, "tccp-disk: %s\n", error);
         return EXIT_FAILED;

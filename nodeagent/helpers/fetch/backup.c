@@ -5,23 +5,83 @@
 #include "lib/disk/store_part.h"
 #include "lib/protocol/disk/backup_layout.h"
 #include "nodeagent/helpers/fetch/store_link.h"
+#include "nodeagent/image/pack_call.h"
 #include "nodeagent/storage/disk_reader.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 enum { FIRST_FILE_FD = FETCH_BACKUP_CA_FD + 1 };
 
-/* --put has only the first of these files, and reads it as a store's first. */
-static enum status reader_open(struct disk_reader **ret_reader)
+static enum status result_write(const struct store_link *link, const struct fetch_backup *result)
 {
-    const struct disk_handle handle = disk_handle_received(
-        (const int[]){FIRST_FILE_FD, FIRST_FILE_FD + 1, FIRST_FILE_FD + 2, FIRST_FILE_FD + 3});
+    const int fd = link->order->fd;
 
-    return disk_reader_new(&handle, ret_reader);
+    return lseek(fd, 0, SEEK_SET) == 0 &&
+                   fd_write_all(fd, (struct view){(const uint8_t *)result, sizeof *result})
+               ? STATUS_OK
+               : STATUS_IO;
 }
 
-/* --- the changes of a snapshot --- */
+/* --- parts --- */
+
+static enum status checksum_compare(void *argument, struct view data)
+{
+    struct reader *expected = argument;
+
+    reader_require(expected, view_equal(reader_view(expected, data.size), data));
+    return STATUS_OK;
+}
+
+/* A part that is there already is not sent again, which is how an upload resumes. Its size does not
+ * prove that, because another node or other files may have made it, but its checksum does. */
+static enum status part_store(struct store_link *link, struct view bytes,
+                              struct fetch_backup *result, struct refusal *ret_refusal)
+{
+    char path[sizeof(struct object_path) + sizeof(struct backup_name)];
+    const struct object_source source = object_source_of_view(&bytes);
+    struct reader expected = reader_of(store_part_checksum(bytes));
+    uint64_t size = 0;
+    enum status status;
+
+    (void)snprintf(path, sizeof path, "%s.%" PRIu32, link->order->name, result->part_count++);
+    status = objects_size(link->objects, path, &size, ret_refusal);
+    if (status == STATUS_OK && size == bytes.size) {
+        status =
+            objects_get_rest(link->objects, path, size - SHA256_SIZE,
+                             &(struct object_sink){size, checksum_compare, &expected}, ret_refusal);
+    }
+    TRY(status == STATUS_NOT_FOUND ? STATUS_OK : status);
+    if (!reader_done(&expected)) {
+        TRY(objects_put(link->objects, path, &source, &(bool){false}, ret_refusal));
+    }
+    result->progress.done += bytes.size;
+    return result_write(link, result);
+}
+
+/* The agent learns from the packer whether the last part has come. */
+static enum status parts_send(struct store_link *link, struct refusal *ret_refusal)
+{
+    const uint8_t *slots =
+        mmap(NULL, PACK_MEMORY_SIZE, PROT_READ, MAP_SHARED, FIRST_FILE_FD + 1, 0);
+    struct fetch_backup result = {.part_count = 0};
+    uint64_t size;
+
+    while (recv(FIRST_FILE_FD, &size, sizeof size, 0) == sizeof size) {
+        const size_t offset = (size_t)(result.part_count % PACK_SLOT_COUNT) * STORE_PART_SIZE_MAX;
+
+        if (slots == MAP_FAILED || size < SHA256_SIZE || size > STORE_PART_SIZE_MAX) {
+            return STATUS_MALFORMED;
+        }
+        TRY(part_store(link, (struct view){slots + offset, size}, &result, ret_refusal));
+        (void)send(FIRST_FILE_FD, &size, sizeof size, 0);
+    }
+    return STATUS_OK;
+}
+
+/* --- the changes of a snapshot, for a coordinator that sends no keys --- */
 
 struct parts_upload {
     struct store_link *link;
@@ -34,35 +94,14 @@ struct parts_upload {
     uint8_t buffer[STORE_PART_SIZE_MAX];
 };
 
-static enum status result_write(const struct parts_upload *upload)
-{
-    const int fd = upload->link->order->fd;
-
-    return lseek(fd, 0, SEEK_SET) == 0 &&
-                   fd_write_all(
-                       fd, (struct view){(const uint8_t *)&upload->result, sizeof upload->result})
-               ? STATUS_OK
-               : STATUS_IO;
-}
-
-/* A part that is there already is not sent again, which is how an upload resumes. */
 static enum status part_send(struct parts_upload *upload)
 {
-    const char *name = upload->link->order->name;
     const struct backup_name part = backup_part_name(upload->archive, upload->result.part_count);
-    char path[sizeof(struct object_path) + sizeof part];
-    struct object_source source;
     struct view bytes;
-    bool was_sent;
 
-    (void)snprintf(path, sizeof path, "%.*s%s", (int)(upload->archive - name), name, part.text);
     TRY(store_part_pack(&upload->part, &upload->files, part.text, upload->buffer, &bytes));
-    source = object_source_of_view(&bytes);
-    TRY(objects_put(upload->link->objects, path, &source, &was_sent, upload->refusal));
     sha256_update(&upload->checksums, store_part_checksum(bytes));
-    upload->result.part_count++;
-    upload->result.progress.done += bytes.size;
-    return result_write(upload);
+    return part_store(upload->link, bytes, &upload->result, upload->refusal);
 }
 
 static enum status on_block(void *argument, enum store_file file, uint64_t block)
@@ -87,7 +126,7 @@ static enum status changes_upload(struct parts_upload *upload, uint64_t since)
     upload->result.digest = sha256_final(&upload->checksums);
     upload->result.next_since = reach.next_since;
     upload->result.sequence = reach.sequence;
-    return result_write(upload);
+    return result_write(upload->link, &upload->result);
 }
 
 /* A part's checksum covers only "TIME/DISK.N", so that the bucket can be copied elsewhere. */
@@ -103,10 +142,14 @@ static enum status changes_send(struct store_link *link, uint64_t since,
                                 struct refusal *ret_refusal)
 {
     OWN(disk_reader) struct disk_reader *reader = NULL;
+    int fds[DISK_BACKUP_FD_COUNT];
     struct parts_upload *upload;
     enum status status;
 
-    TRY(reader_open(&reader));
+    for (int i = 0; i < DISK_BACKUP_FD_COUNT; i++) {
+        fds[i] = FIRST_FILE_FD + i;
+    }
+    TRY(disk_reader_for_backup(fds, &reader));
     upload = calloc(1, sizeof *upload);
     if (!upload) {
         return STATUS_NO_MEMORY;
@@ -122,24 +165,24 @@ static enum status changes_send(struct store_link *link, uint64_t since,
 
 /* --- single objects --- */
 
-static enum status input_read(void *argument, uint64_t offset, uint8_t *ret_data, size_t size)
+static enum status input_read(UNUSED void *argument, uint64_t offset, uint8_t *ret_data,
+                              size_t size)
 {
-    return disk_reader_read(argument, STORE_FILE_DATA, offset, ret_data, size);
+    return pread(FIRST_FILE_FD, ret_data, size, (off_t)offset) == (ssize_t)size ? STATUS_OK
+                                                                                : STATUS_IO;
 }
 
 static enum status input_send(struct store_link *link, struct refusal *ret_refusal)
 {
-    OWN(disk_reader) struct disk_reader *reader = NULL;
     struct stat input;
     bool was_sent;
 
-    TRY(reader_open(&reader));
     if (fstat(FIRST_FILE_FD, &input) != 0) {
         return STATUS_IO;
     }
     link->writes_progress = true;
     return objects_put(link->objects, link->order->name,
-                       &(struct object_source){(uint64_t)input.st_size, input_read, reader},
+                       &(struct object_source){(uint64_t)input.st_size, input_read, NULL},
                        &was_sent, ret_refusal);
 }
 
@@ -152,19 +195,58 @@ static enum status backup_remove(struct store_link *link, struct refusal *ret_re
     return objects_remove_directory(link->objects, link->order->name, ret_refusal);
 }
 
+/* --- checks --- */
+
+static enum status size_add(void *argument, const struct object_entry *entry)
+{
+    *(uint64_t *)argument += entry->size;
+    return STATUS_OK;
+}
+
+static enum status object_check(struct store_link *link, const char *path,
+                                const struct fetch_expected *expected, struct refusal *ret_refusal)
+{
+    uint64_t size = 0;
+
+    TRY(expected->is_directory
+            ? objects_list(link->objects, path,
+                           &(struct object_list){.visit = size_add, .argument = &size}, ret_refusal)
+            : objects_size(link->objects, path, &size, ret_refusal));
+    return expected->size == 0 || size == expected->size ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+static enum status objects_check(struct store_link *link, struct refusal *ret_refusal)
+{
+    struct fetch_backup result = {.found_count = 0};
+    struct fetch_expected expected;
+
+    while (pread(FIRST_FILE_FD, &expected, sizeof expected,
+                 (off_t)(result.found_count * sizeof expected)) == sizeof expected) {
+        char path[sizeof(struct object_path) + sizeof expected.name];
+
+        (void)snprintf(path, sizeof path, "%s/%s", link->order->name, expected.name);
+        TRY(object_check(link, path, &expected, ret_refusal));
+        result.found_count++;
+        TRY(result_write(link, &result));
+    }
+    return STATUS_OK;
+}
+
 static enum status mode_run(struct store_link *link, enum backup_mode mode, uint64_t number,
                             struct refusal *ret_refusal)
 {
-    uint64_t size;
-
     switch (mode) {
     case BACKUP_MODE_CHANGES:
         return changes_send(link, number, ret_refusal);
+    case BACKUP_MODE_PARTS:
+        return parts_send(link, ret_refusal);
+    case BACKUP_MODE_CHECK:
+        return objects_check(link, ret_refusal);
     case BACKUP_MODE_PUT:
         return input_send(link, ret_refusal);
     case BACKUP_MODE_HAS:
-        TRY(objects_size(link->objects, link->order->name, &size, ret_refusal));
-        return number == 0 || size == number ? STATUS_OK : STATUS_NOT_FOUND;
+        return object_check(link, link->order->name, &(struct fetch_expected){.size = number},
+                            ret_refusal);
     case BACKUP_MODE_REMOVE:
         return backup_remove(link, ret_refusal);
     case BACKUP_MODE_NONE:
@@ -178,8 +260,10 @@ enum fetch_exit backup_run(const struct download_order *order, enum backup_mode 
 {
     uint8_t ca[BACKUP_CA_SIZE_MAX];
     const ssize_t ca_size = pread(FETCH_BACKUP_CA_FD, ca, sizeof ca, 0);
-    struct store_link link = {
-        .order = order, .title = "the destination", .ca = {ca, ca_size > 0 ? (size_t)ca_size : 0}};
+    struct store_link link = {.order = order,
+                              .title = "the destination",
+                              .replaces = true,
+                              .ca = {ca, ca_size > 0 ? (size_t)ca_size : 0}};
     struct refusal refusal = {0};
     enum status status = store_link_open(&link);
     enum fetch_exit result;

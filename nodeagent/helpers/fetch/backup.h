@@ -8,7 +8,9 @@
 enum backup_mode {
     BACKUP_MODE_NONE,
     BACKUP_MODE_CHANGES, /* `number` is the last write that the earlier backups hold. */
+    BACKUP_MODE_PARTS,
     BACKUP_MODE_PUT,
+    BACKUP_MODE_CHECK,
     BACKUP_MODE_HAS, /* `number` is the size, or 0 for any. */
     BACKUP_MODE_REMOVE,
 };

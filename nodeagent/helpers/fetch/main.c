@@ -36,6 +36,8 @@ static const struct argp_option option_list[] = {
     {"unexport", 'u', NULL, 0, "Instead, remove NAME from the image store", 0},
     {"changes", 'C', "SINCE", 0, "Instead, upload a snapshot's writes after SINCE as NAME.0 ...",
      0},
+    {"parts", 'A', NULL, 0, "Instead, upload the parts that tccp-disk packs as NAME.0 ...", 0},
+    {"check", 'K', NULL, 0, "Instead, check that a list of files is in the directory NAME", 0},
     {"put", 'P', NULL, 0, "Instead, upload a file of a backup as NAME", 0},
     {"has", 'H', "BYTES", 0, "Instead, check that NAME exists, and has this size unless it is 0",
      0},
@@ -90,6 +92,10 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     case 'C':
     case 'H':
         backup_choose(state, key == 'C' ? BACKUP_MODE_CHANGES : BACKUP_MODE_HAS, value);
+        return 0;
+    case 'A':
+    case 'K':
+        backup_choose(state, key == 'A' ? BACKUP_MODE_PARTS : BACKUP_MODE_CHECK, NULL);
         return 0;
     case 'P':
     case 'R':

@@ -63,6 +63,7 @@ enum status store_link_open(struct store_link *link)
                                               link->ca.size > 0 ? NULL : link->order->ca_path,
                                           .patience_s = link->order->patience_s,
                                           .holds_backups = link->title != NULL,
+                                          .replaces = link->replaces,
                                           .may_connect = may_connect,
                                           .on_progress = on_progress,
                                           .on_retry = on_retry,

@@ -9,6 +9,7 @@
 struct store_link {
     const struct download_order *order;
     bool writes_progress; /* to the order's file, as a struct fetch_progress */
+    bool replaces;        /* as in struct objects_config */
     const char *title;    /* for messages; NULL: "the image store" */
     struct view ca;       /* PEM; empty: the order's CAs */
 

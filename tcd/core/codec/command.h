@@ -133,6 +133,7 @@
     X(VM_BACKUP_SCHEDULED, "vm-backup-scheduled", RESTS_GENERATION, BY_CUSTOMER)                   \
     X(VM_BACKUP_REQUESTED, "vm-backup-requested", RESTS_GENERATION, BY_CUSTOMER)                   \
     X(VM_BACKUP_BEGUN, "vm-backup-begun", RESTS_GENERATION, 0)                                     \
+    X(VM_BACKUP_KEYS_RELEASED, "vm-backup-keys-released", RESTS_RELEASE | RESTS_GENERATION, 0)     \
     X(VM_BACKUP_MADE, "vm-backup-made", RESTS_GENERATION, 0)                                       \
     X(VM_BACKUP_FAILED, "vm-backup-failed", RESTS_GENERATION, 0)                                   \
     X(VM_BACKUP_REMOVED, "vm-backup-removed", RESTS_GENERATION, 0)                                 \
@@ -717,8 +718,10 @@ struct command {
             struct digest salt;            /* SCHEDULED, BEGUN */
             struct digest forgotten_place; /* SCHEDULED */
             bool is_full;                  /* REQUESTED; FAILED: the next one has to be */
-            uint64_t time_s;               /* MADE, FAILED, REMOVED */
+            uint64_t time_s;               /* KEYS_RELEASED, MADE, FAILED, REMOVED */
             uint64_t stored_size;          /* MADE, like the bases */
+            bool is_authenticated;         /* MADE */
+            uint64_t damaged_s;            /* FAILED; 0: no backup is known to be damaged */
             unsigned base_count;
             struct backup_base bases[DISK_SLOT_COUNT];
             char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* FAILED, REMOVED */

@@ -774,20 +774,26 @@ BODY(VM_BACKUPS_REVIEWED, vm_backups_reviewed,
 BODY(VM_BACKUP_BEGUN, vm_backup_begun,
     DIGEST(vm, backup.vm),
     OPTIONAL_DIGEST(salt, backup.salt));
+BODY(VM_BACKUP_KEYS_RELEASED, vm_backup_keys_released,
+    DIGEST(vm, backup.vm),
+    VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX));
 BODY(VM_BACKUP_MADE, vm_backup_made,
     DIGEST(vm, backup.vm),
     VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
     VALUE(stored_size, backup.stored_size),
+    VALUE(is_authenticated, backup.is_authenticated),
     PART_LIST(bases, backup.bases, backup.base_count, backup_base, 1, DISK_SLOT_COUNT));
 BODY(VM_BACKUP_FAILED, vm_backup_ended,
     DIGEST(vm, backup.vm),
     VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
     NONEMPTY_TEXT(detail, backup.detail),
+    VALUE(damaged_s, backup.damaged_s),
     VALUE(lacks_base, backup.is_full));
 BODY(VM_BACKUP_REMOVED, vm_backup_ended,
     DIGEST(vm, backup.vm),
     VALUE_IN(time_s, backup.time_s, 1, UINT64_MAX),
     TEXT(detail, backup.detail),
+    VALUE(damaged_s, backup.damaged_s),
     VALUE(lacks_base, backup.is_full));
 BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
     DIGEST(vm, vm.vm),
@@ -1224,6 +1230,7 @@ static LAYOUT(backup_attempt, struct backup_attempt,
     VALUE(answers, answers),
     VALUE_IN(disk_count, disk_count, 1, DISK_SLOT_COUNT),
     VALUE(cut_generation, cut_generation),
+    VALUE(keyed_registration, keyed_registration),
     VALUE(is_interrupted, is_interrupted));
 
 static LAYOUT(vm_backups_record, struct vm_backups,

@@ -5,6 +5,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/backup_checks.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/live_detach.h"
@@ -154,12 +155,14 @@ bool disks_may_open_as(const struct vm *vm, const struct command *command)
     return command->vm.seconds.count == vm_data_disk_count(vm);
 }
 
-static void take_opening(struct disk *disk, const struct disk_state *opened)
+static void take_opening(const struct registry *registry, struct disk *disk,
+                         const struct disk_state *opened)
 {
     disk->state = (struct disk_state){
         .writer = disk_generation(disk), .sequence = opened->sequence, .chain = opened->chain};
     disk->is_opening = false;
     restore_end(disk);
+    backup_checks_note_opening(registry, disk);
 }
 
 static enum refusal_code check_opening(struct registry *registry, const struct disk *disk,
@@ -192,13 +195,14 @@ enum refusal_code disk_opened(struct registry *registry, const struct command *c
     TRY_VERDICT(vm_check_owner(registry, vm, command));
     TRY_VERDICT(check_opening(registry, disk, command));
     if (disk->is_data) {
-        take_opening(disk, &command->vm.disk);
+        take_opening(registry, disk, &command->vm.disk);
         disk_note_aside(registry, disk);
         disk_audit_state(registry, &disk->state);
         return REFUSAL_NONE;
     }
     for (unsigned i = 0; i < vm->disk_count; i++) {
-        take_opening(vm->disks[i], said_of(vm->disks[i], &command->vm.disk, &command->vm.seconds));
+        take_opening(registry, vm->disks[i],
+                     said_of(vm->disks[i], &command->vm.disk, &command->vm.seconds));
     }
     disk_move_settle(vm);
     vm_note_aside(registry, vm);

@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "tcd/core/audit.h"
+#include "tcd/core/disk/backup_checks.h"
 #include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/disk_snapshots.h"
@@ -172,7 +173,9 @@ enum refusal_code vm_backups_begin(struct registry *registry, const struct comma
         audit_text(registry, "detail", backups->failure);
         return REFUSAL_NONE;
     }
-    if (TAKE(backups->wants_full) || chain_length(backups) >= backups->plan.full_every) {
+    if (TAKE(backups->wants_full) || chain_length(backups) >= backups->plan.full_every ||
+        !backup_checks_fit_chain(
+            backups, node_has(vm_backups_node(registry, vm), CAPABILITY_BACKUP_CHECKS))) {
         bases_clear(backups);
     }
     backups->attempt = (struct backup_attempt){
@@ -223,6 +226,7 @@ enum refusal_code vm_backups_made(struct registry *registry, const struct comman
     backup_retention_add(registry, backups,
                          (struct kept_backup){.time_s = command->backup.time_s,
                                               .stored_size = command->backup.stored_size,
+                                              .is_authenticated = command->backup.is_authenticated,
                                               .is_full = backups->base_count == 0});
     bases_clear(backups);
     backups->bases = state_alloc(sources.count, sizeof *backups->bases);
@@ -246,6 +250,7 @@ enum refusal_code vm_backups_failed(struct registry *registry, const struct comm
     TRY_VERDICT(attempt_check(registry, vm, command));
     /* Only an increment can lack its base, so this cannot repeat. */
     if (command->backup.is_full && backups->base_count > 0) {
+        backup_checks_note_damage(backups, command->backup.damaged_s);
         vm_backups_end_chain(vm);
     }
     if (!backups->attempt.is_interrupted) {

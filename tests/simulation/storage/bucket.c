@@ -65,11 +65,16 @@ static void objects_remove(const char *name)
     }
 }
 
-/* The snapshot's files are the last inputs. */
+static bool has_mode(const struct fetcher_call *call, const char *mode)
+{
+    return view_begins_with(view_string(call->mode), mode);
+}
+
+/* The snapshot's files follow the store, and for a backup also its CA. */
 static enum status snapshot_upload(const struct fetcher_call *call, struct refusal *ret_refusal)
 {
     const struct disk_handle files =
-        disk_handle_received(call->input_fds + call->input_count - STORE_FILE_COUNT);
+        disk_handle_received(call->input_fds + 1 + has_mode(call, "--changes"));
     struct fetch_backup result = {.progress = {1, 1}, .part_count = 1};
     struct stamp stamp;
 
@@ -90,9 +95,25 @@ static enum status fetch_fail(const struct fetcher_call *call, enum fetch_exit e
     return refuse(ret_refusal, REFUSAL_IMAGE_SOURCE, "tccp-fetch has failed");
 }
 
-static bool has_mode(const struct fetcher_call *call, const char *mode)
+/* The files of the VM's image count as uploaded. */
+static enum status objects_check(const struct fetcher_call *call, struct refusal *ret_refusal)
 {
-    return view_begins_with(view_string(call->mode), mode);
+    struct fetch_backup result = {.found_count = 0};
+    struct fetch_expected expected;
+
+    for (; pread(call->input_fds[call->input_count - 1], &expected, sizeof expected,
+                 (off_t)(result.found_count * sizeof expected)) > 0;
+         result.found_count++) {
+        char path[2 * sizeof(struct object_path)];
+
+        (void)snprintf(path, sizeof path, "%s/%s", call->name, expected.name);
+        if (strstr(path, "/manifest") && !bucket_find(path)) {
+            return pwrite(call->output_fd, &result, sizeof result, 0) > 0
+                       ? fetch_fail(call, FETCH_OTHER_SIZE, ret_refusal)
+                       : STATUS_IO;
+        }
+    }
+    return STATUS_OK;
 }
 
 REPLACE(image_source_call);
@@ -113,11 +134,10 @@ enum status replaced_image_source_call(UNUSED const struct download_settings *se
         object_put(call->name, (struct stamp){0});
     } else if (has_mode(call, "--unexport") || has_mode(call, "--remove-backup")) {
         objects_remove(call->name);
-    } else if (!has_mode(call, "--has")) {
+    } else if (has_mode(call, "--check")) {
+        return objects_check(call, ret_refusal);
+    } else {
         violation("tccp-fetch is run with %s", call->mode);
-    } else if (strstr(call->name, "/manifest") && !bucket_find(call->name)) {
-        /* The files of the VM's image count as uploaded. */
-        return fetch_fail(call, FETCH_OTHER_SIZE, ret_refusal);
     }
     return STATUS_OK;
 }

@@ -103,6 +103,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_BACKUP_SCHEDULED] = "generation",
     [COMMAND_VM_BACKUP_REQUESTED] = "generation",
     [COMMAND_VM_BACKUP_BEGUN] = "generation",
+    [COMMAND_VM_BACKUP_KEYS_RELEASED] = "manifest epoch registration renewal policy generation",
     [COMMAND_VM_BACKUP_MADE] = "generation",
     [COMMAND_VM_BACKUP_FAILED] = "generation",
     [COMMAND_VM_BACKUP_REMOVED] = "generation",
@@ -204,7 +205,10 @@ static struct command make_of_backup(struct fixture *fixture, enum command_kind 
     static const enum command_kind steps[] = {
         COMMAND_VM_BACKUP_SCHEDULED, COMMAND_VM_BACKUP_REQUESTED, COMMAND_VM_BACKUP_BEGUN,
         COMMAND_VM_BACKUP_FAILED,    COMMAND_VM_BACKUP_REMOVED,   COMMAND_VM_BACKUPS_REVIEWED};
-    const enum command_kind last = kind == COMMAND_VM_BACKUP_MADE ? COMMAND_VM_BACKUP_FAILED : kind;
+    const enum command_kind last =
+        kind == COMMAND_VM_BACKUP_MADE || kind == COMMAND_VM_BACKUP_KEYS_RELEASED
+            ? COMMAND_VM_BACKUP_FAILED
+            : kind;
 
     fixture_add_guests(fixture);
     fixture_upgrade(fixture, 0);
@@ -657,6 +661,7 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_VM_BACKUP_SCHEDULED:
     case COMMAND_VM_BACKUP_REQUESTED:
     case COMMAND_VM_BACKUP_BEGUN:
+    case COMMAND_VM_BACKUP_KEYS_RELEASED:
     case COMMAND_VM_BACKUP_MADE:
     case COMMAND_VM_BACKUP_FAILED:
     case COMMAND_VM_BACKUP_REMOVED:
