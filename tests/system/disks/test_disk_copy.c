@@ -1,17 +1,25 @@
-/* Copies of a disk by real tccp-disk processes: to files, and to another such process. */
+/* Copies of a disk by real tccp-disk processes: to files, as thin snapshots, and to another such
+ * process. */
 #include "tests/support/disk/disk_world.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/protocol/disk/disk_layout.h"
 #include "nodeagent/helpers/disk/disk_channel.h"
 #include "nodeagent/helpers/disk/disk_layer.h"
+#include "nodeagent/storage/disk_reader.h"
+#include "nodeagent/storage/thin_snapshot.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -316,6 +324,195 @@ TEST(a_released_store_does_not_go_on_in_files_that_a_later_writer_has_marked)
     assert_int_equal(test_store_run(source, closed, 1, SIZE), STATUS_REFUSED);
     assert_int_equal(source->refusal.code, REFUSAL_DISK_NEWER);
     assert_int_equal(test_store_ask(source, NBD_WRITE, AREA_AT, block, BLOCK), EPERM);
+}
+
+/* --- thin snapshots --- */
+
+enum { THIN_FILE_SIZE_MAX = 96 * MIB };
+
+struct thin_reading {
+    int fds[DISK_BACKUP_FD_COUNT];
+    struct disk_reader *reader;
+    struct disk_state cut;
+    struct bytes at_cut[STORE_FILE_COUNT]; /* with zeroes after the file's end */
+    atomic_bool is_over;
+    enum status status;
+};
+
+static void thin_take(struct fixture *fixture, unsigned folder, struct thin_reading *thin)
+{
+    const int side = open(fixture->folders[folder], O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+    assert_true(side >= 0);
+    disk_client_thin(fixture->source.client, side, test_store_on_answer, &fixture->source);
+    assert_ok(test_store_wait(&fixture->source));
+    assert_int_equal(fixture->source.copy.state, DISK_COPY_IN_STEP);
+    assert_ok(ask(&fixture->source, DISK_REQUEST_CUT));
+    thin->cut = fixture->source.state;
+    files_open(fixture, OWN_FOLDER, thin->fds);
+    thin->fds[STORE_FILE_COUNT] = side;
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        const size_t size = ((size_t)lseek(thin->fds[i], 0, SEEK_END) / MIB + 2) * MIB;
+
+        assert_true(size <= THIN_FILE_SIZE_MAX);
+        assert_ok(bytes_new(size, &thin->at_cut[i]));
+        assert_ok(disk_file_read(thin->fds[i], 0, thin->at_cut[i].data, size));
+    }
+    assert_ok(disk_reader_for_backup(thin->fds, &thin->reader));
+}
+
+static void thin_reading_cleanup(struct thin_reading *thin)
+{
+    disk_reader_free(thin->reader);
+    files_close(thin->fds);
+    (void)close(thin->fds[STORE_FILE_COUNT]);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        bytes_free(&thin->at_cut[i]);
+    }
+}
+
+/* Reads everything in pieces that fit no blocks. STATUS_UNTRUSTED: it has got other bytes. */
+static enum status thin_compare(struct thin_reading *thin)
+{
+    static uint8_t data[MIB / 3];
+
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        for (size_t at = 0; at + sizeof data <= thin->at_cut[i].size; at += sizeof data) {
+            TRY(disk_reader_read(thin->reader, (enum store_file)i, at, data, sizeof data));
+            TRY(memcmp(data, thin->at_cut[i].data + at, sizeof data) == 0 ? STATUS_OK
+                                                                          : STATUS_UNTRUSTED);
+        }
+    }
+    return STATUS_OK;
+}
+
+static void *thin_race(void *argument)
+{
+    struct thin_reading *thin = argument;
+
+    while (!atomic_load(&thin->is_over) && thin->status == STATUS_OK) {
+        thin->status = thin_compare(thin);
+    }
+    return NULL;
+}
+
+static uint64_t side_size(const struct thin_reading *thin)
+{
+    struct stat info;
+
+    assert_int_equal(fstat(thin->fds[STORE_FILE_COUNT], &info), 0);
+    return (uint64_t)info.st_blocks * S_BLKSIZE;
+}
+
+static void guest_discard(struct fixture *fixture, size_t mib)
+{
+    assert_int_equal(test_store_ask(&fixture->source, NBD_TRIM, AREA_AT + mib * MIB, NULL, MIB), 0);
+    memset(fixture->contents.values + mib * RUN_BLOCKS_MAX, 0, RUN_BLOCKS_MAX);
+}
+
+TEST(a_reader_that_races_writes_and_discards_sees_only_the_cut)
+{
+    struct fixture *fixture = *state;
+    OWN(thin_reading) struct thin_reading thin = {0};
+    pthread_t thread;
+
+    guest_fill(fixture, 20);
+    guest_scribble(fixture, 10);
+    thin_take(fixture, COPY_FOLDER, &thin);
+    assert_int_equal(pthread_create(&thread, NULL, thin_race, &thin), 0);
+    for (unsigned i = 0; i < 6; i++) {
+        guest_discard(fixture, (size_t)i * 3);
+        /* Another copy is possible meanwhile. Even a refused one has the holes punched. */
+        assert_int_equal(copy_begin(fixture, i == 0 ? SNAPSHOT_FOLDER : OWN_FOLDER),
+                         i == 0 ? STATUS_OK : STATUS_EXISTS);
+        assert_ok(ask(&fixture->source, DISK_REQUEST_CANCEL));
+        guest_scribble(fixture, 12);
+    }
+    atomic_store(&thin.is_over, true);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_ok(thin.status);
+    assert_contents(&fixture->source, &fixture->contents);
+    assert_int_equal(test_store_end(&fixture->source), 0);
+    assert_ok(thin_compare(&thin));
+}
+
+TEST(a_thin_snapshot_opens_in_its_state_and_takes_only_what_was_overwritten)
+{
+    struct fixture *fixture = *state;
+    OWN(thin_reading) struct thin_reading thin = {0};
+    int files[STORE_FILE_COUNT];
+    struct contents at_cut;
+
+    guest_fill(fixture, 16);
+    at_cut = fixture->contents;
+    thin_take(fixture, COPY_FOLDER, &thin);
+    guest_write(fixture, AREA_BLOCKS - RUN_BLOCKS_MAX, RUN_BLOCKS_MAX);
+    guest_write(fixture, 0, RUN_BLOCKS_MAX);
+    assert_in_range(side_size(&thin), BLOCK, MIB / 4);
+    assert_ok(thin_compare(&thin));
+    files_open(fixture, SNAPSHOT_FOLDER, files);
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        assert_true(fd_write_all(files[i], bytes_view(&thin.at_cut[i])));
+    }
+    files_close(files);
+    assert_opens(fixture, SNAPSHOT_FOLDER, thin.cut, &at_cut);
+}
+
+TEST(a_thin_snapshot_without_room_fails_its_reader_and_not_the_guest)
+{
+    struct fixture *fixture = *state;
+    OWN(thin_reading) struct thin_reading thin = {0};
+
+    folder_make_small(fixture, COPY_FOLDER);
+    guest_fill(fixture, 32);
+    thin_take(fixture, COPY_FOLDER, &thin);
+    guest_fill(fixture, 24);
+    assert_status(thin_compare(&thin), STATUS_IO);
+    assert_int_equal(side_size(&thin), 0);
+    assert_contents(&fixture->source, &fixture->contents);
+}
+
+TEST(a_guest_that_lacks_room_gets_that_of_the_thin_snapshot)
+{
+    struct fixture *fixture = *state;
+    const char *folder = fixture->folders[OWN_FOLDER];
+    OWN(thin_reading) struct thin_reading thin = {0};
+    OWN(fd) int ballast = -1;
+    struct statvfs system;
+
+    assert_int_equal(test_store_end(&fixture->source), 0);
+    assert_int_equal(mount("none", folder, "tmpfs", 0, "size=64m"), 0);
+    fixture->mounted = folder;
+    test_store_start(&fixture->source, &fixture->loop);
+    assert_ok(test_store_setup(&fixture->source, folder, SIZE, &untaken));
+    test_store_greet(&fixture->source);
+    assert_ok(test_store_run(&fixture->source, untaken, 1, SIZE));
+    guest_fill(fixture, 4);
+    thin_take(fixture, OWN_FOLDER, &thin);
+    /* The side file gets all that is free, but for a little. */
+    assert_int_equal(fallocate(thin.fds[STORE_FILE_COUNT], 0, 0, 40 * MIB), 0);
+    assert_int_equal(statvfs(folder, &system), 0);
+    ballast = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    assert_int_equal(fallocate(ballast, 0, 0, (off_t)(system.f_bavail * system.f_frsize) - MIB), 0);
+    guest_fill(fixture, 8);
+    assert_status(thin_compare(&thin), STATUS_IO);
+    assert_int_equal(test_store_end(&fixture->source), 0);
+}
+
+TEST(a_thin_snapshot_that_has_ended_is_maintained_no_more)
+{
+    struct fixture *fixture = *state;
+    OWN(thin_reading) struct thin_reading first = {0}, second = {0};
+
+    guest_fill(fixture, 32);
+    thin_take(fixture, COPY_FOLDER, &first);
+    thin_take(fixture, COPY_FOLDER, &second);
+    assert_status(thin_compare(&first), STATUS_IO);
+    assert_ok(thin_compare(&second));
+    assert_true(thin_snapshot_end(second.fds[STORE_FILE_COUNT]));
+    guest_fill(fixture, 8);
+    assert_status(thin_compare(&second), STATUS_IO);
+    assert_int_equal(side_size(&first) + side_size(&second), 0);
 }
 
 /* --- to another tccp-disk --- */

@@ -9,6 +9,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/perimeter/era.h"
 #include "lib/protocol/disk/disk_retention.h"
+#include "nodeagent/storage/backup_opening.h"
 #include "nodeagent/storage/directory_driver.h"
 #include "nodeagent/storage/disk_disposal.h"
 #include "nodeagent/storage/pool_disks.h"
@@ -135,7 +136,10 @@ static int storage_end(UNUSED void **state)
     {                                                                                              \
         name();                                                                                    \
     }
-/* For drivers that have `moves`, for those that have `import`, and for all. */
+/* For drivers that have `open_thin`, `moves` or `import`, and for all. */
+#define THIN_CONTRACT(name)                                                                        \
+    static void name(void);                                                                        \
+    ON(!has_ceph(), directory, name) static void name(void)
 #define LOCAL_CONTRACT(name)                                                                       \
     static void name(void);                                                                        \
     ON(!has_ceph(), directory, name) ON(!has_ceph(), memory, name) static void name(void)
@@ -487,6 +491,119 @@ CONTRACT(a_copy_is_read_and_discarded_only_under_the_id_that_was_listed)
     assert_ok(fixture.driver->discard_copy(&fixture.storage, &copy, &refusal));
     assert_null(listed(COPY_AREA_LIVE, 0));
     assert_int_equal(letter_of_copy(COPY_AREA_DELETED, 0, 0), 'b');
+}
+
+/* --- the snapshots of backups --- */
+
+struct backup_reading {
+    int fds[DISK_BACKUP_FD_COUNT];
+    struct disk_reader *reader;
+};
+
+static struct backup_reading backup_reading_open(uint64_t number)
+{
+    struct backup_reading reading;
+
+    assert_ok(disk_open_for_backup(place, number, reading.fds, &refusal));
+    assert_ok(disk_reader_for_backup(reading.fds, &reading.reader));
+    return reading;
+}
+
+static void backup_reading_cleanup(struct backup_reading *reading)
+{
+    disk_reader_free(reading->reader);
+    fd_close_all(reading->fds, DISK_BACKUP_FD_COUNT);
+}
+
+/* Returns 0 if the reading fails. */
+static char backup_letter(const struct backup_reading *reading)
+{
+    char letter;
+
+    return disk_reader_read(reading->reader, STORE_FILE_DATA, FAR_OFFSET, &letter, 1) == STATUS_OK
+               ? letter
+               : '\0';
+}
+
+static void thin_take(uint64_t number)
+{
+    OWN(thin_snapshot) struct thin_snapshot thin = {0};
+
+    assert_ok(fixture.driver->open_thin(place, number, DISK_FILES_ANY, &thin, &refusal));
+    assert_ok(thin_snapshot_cut(&thin));
+}
+
+static void assert_no_backup_of(uint64_t number, const char *why)
+{
+    assert_status(disk_open_for_backup(place, number, (int[DISK_BACKUP_FD_COUNT]){0}, &refusal),
+                  STATUS_REFUSED);
+    assert_non_null(strstr(refusal.detail, why));
+}
+
+CONTRACT(a_backup_reads_an_ordinary_snapshot)
+{
+    snapshot_write(place, 3, 'a');
+    disk_write(place, 'b');
+    OWN(backup_reading) struct backup_reading reading = backup_reading_open(3);
+
+    assert_int_equal(backup_letter(&reading), 'a');
+    assert_no_backup_of(4, "");
+}
+
+THIN_CONTRACT(a_thin_snapshot_ends_when_its_disk_is_opened_or_restored)
+{
+    snapshot_write(place, 2, 'a');
+    disk_write(place, 'b');
+    thin_take(3);
+    OWN(backup_reading) struct backup_reading opened = backup_reading_open(3);
+
+    thin_take(3);
+    assert_int_equal(backup_letter(&opened), 'b');
+    disk_write(place, 'c');
+    assert_int_equal(backup_letter(&opened), 0);
+    assert_no_backup_of(3, "");
+
+    thin_take(4);
+    assert_ok(fixture.driver->restore(place, 2, &fixture.copying, &refusal));
+    assert_no_backup_of(4, "");
+}
+
+THIN_CONTRACT(only_a_backup_takes_a_thin_snapshot_for_a_snapshot)
+{
+    disk_write(place, 'a');
+    thin_take(3);
+    assert_int_equal(letter_of(place, 3), 0);
+    assert_int_equal(survey().snapshot_count, 0);
+    assert_status(fixture.driver->restore(place, 3, &fixture.copying, &refusal), STATUS_REFUSED);
+    assert_int_equal(letter_of(place, 0), 'a');
+    thin_take(4);
+    assert_ok(fixture.driver->erase(place, &refusal));
+    shell("[ -z \"$(find $d -name '*.thin')\" ]");
+}
+
+THIN_CONTRACT(a_collection_ends_the_thin_snapshots_that_it_does_not_list)
+{
+    disk_write(place, 'a');
+    thin_take(3);
+    OWN(backup_reading) struct backup_reading reading = backup_reading_open(3);
+
+    assert_ok(fixture.driver->remove_snapshots(
+        place, 9, &(struct disk_order){.snapshot_count = 1, .snapshots = {3}}, &refusal));
+    assert_int_equal(backup_letter(&reading), 'a');
+    assert_ok(fixture.driver->remove_snapshots(place, 9, &(struct disk_order){0}, &refusal));
+    assert_int_equal(backup_letter(&reading), 0);
+}
+
+THIN_CONTRACT(a_thin_snapshot_of_another_boot_or_without_a_cut_is_refused)
+{
+    OWN(thin_snapshot) struct thin_snapshot thin = {0};
+
+    disk_write(place, 'a');
+    assert_ok(fixture.driver->open_thin(place, 3, DISK_FILES_NEW, &thin, &refusal));
+    assert_no_backup_of(3, "was lost");
+    assert_ok(thin_snapshot_cut(&thin));
+    assert_int_equal(pwrite(thin.side_fd, "?", 1, offsetof(struct thin_header, boot_id)), 1);
+    assert_no_backup_of(3, "was lost");
 }
 
 /* --- disks that arrive --- */
