@@ -180,3 +180,35 @@ bool owner_table_set(struct owner_table *table, const struct digest *key_id, enu
     table->count += at == table->count;
     return true;
 }
+
+bool former_owners_have(struct view former, const struct digest *key_id)
+{
+    for (size_t at = 0; at + FORMER_OWNER_SIZE <= former.size; at += FORMER_OWNER_SIZE) {
+        if (memcmp(former.data + at, key_id->bytes, FORMER_OWNER_SIZE) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum status former_owners_extend(struct view former, const struct owner_table *before,
+                                 const struct owner_table *after, struct bytes *ret_former)
+{
+    OWN(writer) struct writer all = writer_new(SIZE_MAX);
+    size_t excess;
+
+    writer_view(&all, former);
+    for (unsigned i = 0; i < before->count; i++) {
+        const struct owner_entry *owner = &before->owners[i];
+
+        if (owner_table_find(after, &owner->key_id).role < owner->role) {
+            writer_view(&all, (struct view){owner->key_id.bytes, FORMER_OWNER_SIZE});
+        }
+    }
+    excess = all.size > FORMER_OWNERS_SIZE_MAX ? all.size - FORMER_OWNERS_SIZE_MAX : 0;
+    if (excess > 0) {
+        all.size -= excess;
+        memmove(all.data, all.data + excess, all.size);
+    }
+    return writer_take(&all, ret_former);
+}

@@ -67,4 +67,15 @@ bool owner_table_same_roles(const struct owner_table *one, const struct owner_ta
 /* OWNER_NONE removes the key. Returns false if the table is full. */
 bool owner_table_set(struct owner_table *table, const struct digest *key_id, enum owner_role role);
 
+/*
+ * Former owners are the keys that have lost a role, the latest last, each as the beginning of its
+ * id. They give no rights, and only let `vm apply` refuse an outdated file.
+ */
+enum { FORMER_OWNER_SIZE = 8, FORMER_OWNERS_SIZE_MAX = 64 * FORMER_OWNER_SIZE };
+bool former_owners_have(struct view former, const struct digest *key_id);
+/* Adds the keys whose role is lower in `after`. The oldest ones make room for them. */
+WARN_UNUSED enum status former_owners_extend(struct view former, const struct owner_table *before,
+                                             const struct owner_table *after,
+                                             struct bytes *ret_former);
+
 #endif

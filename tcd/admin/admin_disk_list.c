@@ -39,6 +39,7 @@ static void add_disks(const struct admin_call *call, size_t cursor, struct disk_
         if (*word && session->caller == CALLER_CUSTOMER &&
             disk_is_owned_by(disk, &session->key_id)) {
             item->owner_list = protobuf_data(bytes_view(&disk->owners.list));
+            item->former_owners = protobuf_data(bytes_view(&disk->owners.former));
             item->owner_number_floor = owner_number_floor(admin_registry(session->admin), disk);
             item->deed = protobuf_data(bytes_view(&disk->deed));
             item->origin = protobuf_data(bytes_view(&disk->origin));

@@ -202,6 +202,7 @@ static void fill_owner_names(const struct registry *registry, Tccp__VmStatus *it
     }
     item->owner_names = names;
     item->n_owner_names = table.count;
+    item->former_owners = protobuf_data(bytes_view(&vm->disk.owners.former));
 }
 
 /* In one answer: far below what a message may be long. */
@@ -301,7 +302,7 @@ static size_t size_of(const Tccp__VmStatus *item)
                   strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
                   item->n_actions * ACTION_SIZE_MAX + item->owner_table.len + item->owner_list.len +
                   item->n_owner_names * DISK_NAME_SIZE_MAX + item->rescue_image.len +
-                  item->signed_labels.len;
+                  item->signed_labels.len + item->former_owners.len;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];

@@ -261,6 +261,7 @@ struct vm_snapshots {
  */
 struct disk_owners {
     struct bytes list, table;
+    struct bytes former; /* lib/owners/owner_table.h */
 };
 
 /*

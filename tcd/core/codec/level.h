@@ -63,6 +63,7 @@ enum {
     LEVEL_FORGOTTEN_RUNS = 9, /* the state catches up with nodes after a rollback */
     LEVEL_JOINT_CHANGES = 9,  /* one command deletes or restores the snapshots of several disks */
     LEVEL_DISK_REUSE = 9,     /* detached disks name their last VM; a launch can stay local */
+    LEVEL_FORMER_OWNERS = 9,  /* VMs and disks record the keys that have lost a role */
     LEVEL_STRICT = 9,         /* the statement on strict mode */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
     LEVEL_DISK_REFUSALS = 9,  /* the refusal of a disk is recorded by its name */

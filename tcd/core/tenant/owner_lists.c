@@ -17,6 +17,8 @@
 
 /* This keeps one administrator from using up all numbers, which would lock the others out. */
 enum { NUMBER_STEP_MAX = 1 << 16 };
+/* For so long, a deleted VM keeps an outdated file from readmitting its former owners. */
+enum { FORMER_OWNERS_KEPT_S = 90 * 86400 };
 
 /* --- roles --- */
 
@@ -105,6 +107,9 @@ bool owner_number_may_be_lost(const struct registry *registry, const struct disk
  * hears of the deletion, and that node may be away for a while. */
 uint64_t disk_owners_needed_until_s(const struct disk *disk, uint64_t deleted_at_s)
 {
+    if (!disk->is_data && disk->owners.former.size > 0) {
+        return deleted_at_s + max_u64(FORMER_OWNERS_KEPT_S, DELETION_NOTICE_S);
+    }
     return disk->keeps_files && disk->owners.table.size > 0 ? deleted_at_s + DELETION_NOTICE_S : 0;
 }
 
@@ -121,16 +126,17 @@ struct disk_owners disk_owners_of(struct view list)
     struct owner_table parsed;
 
     if (list.size == 0) {
-        return (struct disk_owners){{0}, {0}};
+        return (struct disk_owners){.list = {0}};
     }
     ASSERT(owner_table_of_list(list, &parsed) == STATUS_OK);
-    return (struct disk_owners){state_copy(list), state_copy(parsed.document)};
+    return (struct disk_owners){.list = state_copy(list), .table = state_copy(parsed.document)};
 }
 
 void disk_owners_free(struct disk_owners *owners)
 {
     bytes_free(&owners->list);
     bytes_free(&owners->table);
+    bytes_free(&owners->former);
 }
 
 bool owners_are_consistent(const struct disk *disk)
@@ -138,11 +144,12 @@ bool owners_are_consistent(const struct disk *disk)
     struct owner_table table;
 
     if (disk->owners.table.size == 0) {
-        return disk->owners.list.size == 0;
+        return disk->owners.list.size == 0 && disk->owners.former.size == 0;
     }
     return owner_table_parse(bytes_view(&disk->owners.table), &table) == STATUS_OK &&
            digest_equal(&table.subject, &disk->id) &&
            owner_list_fits(bytes_view(&disk->owners.list), &disk->id) &&
+           disk->owners.former.size % FORMER_OWNER_SIZE == 0 &&
            disk_owner_list_number(disk) <= table.number;
 }
 
@@ -197,12 +204,25 @@ static void vm_follow_table(struct disk *disk, const struct owner_table *before,
     vm_backups_note_owners(disk->vm, before);
 }
 
+static void former_owners_record(const struct registry *registry, struct disk *disk,
+                                 const struct owner_table *before, const struct owner_table *table)
+{
+    OWN(bytes) struct bytes earlier = TAKE(disk->owners.former);
+    enum status status = STATUS_OK;
+
+    if (registry_level(registry) >= LEVEL_FORMER_OWNERS) {
+        status = former_owners_extend(bytes_view(&earlier), before, table, &disk->owners.former);
+    }
+    ASSERT(status == STATUS_OK);
+}
+
 void owners_recall(struct registry *registry, struct disk *disk, const struct owner_table *table)
 {
     const struct owner_table before = disk_owner_table(disk);
     struct bytes former = disk->owners.table;
 
     disk->owners.table = state_copy(table->document);
+    former_owners_record(registry, disk, &before, table);
     vm_follow_table(disk, &before, table);
     bytes_free(&former);
     if (disk->vm) {
@@ -277,6 +297,8 @@ enum refusal_code owners_change(struct registry *registry, const struct command 
     former = disk->owners;
     disk_uncount(registry, disk);
     disk->owners = disk_owners_of(command->owners_changed.list);
+    disk->owners.former = TAKE(former.former);
+    former_owners_record(registry, disk, &before, &table);
     disk_count(registry, disk);
     vm_follow_table(disk, &before, &table);
     disk_note_aside(registry, disk);

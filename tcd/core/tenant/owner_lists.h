@@ -14,7 +14,7 @@
 #include "tcd/core/registry.h"
 
 /* Until when the record of a disk that was deleted at this time decides who gets its kept files, or
- * 0 if the files name the right owners themselves. */
+ * knows its VM's former owners. 0 if it is needed for neither. */
 uint64_t disk_owners_needed_until_s(const struct disk *disk, uint64_t deleted_at_s);
 /* The table in force, which is number 0 if there is no list. */
 struct owner_table disk_owner_table(const struct disk *disk);

@@ -188,6 +188,37 @@ TEST(a_deleted_vm_remembers_its_changed_owners_while_its_files_are_kept)
     assert_true(registry_vm_is_purgeable(fixture.registry, web(), UINT64_MAX));
 }
 
+static bool is_former(uint64_t key)
+{
+    const struct digest key_id = fixture_key_id(key);
+
+    return former_owners_have(bytes_view(&web()->disk.owners.former), &key_id);
+}
+
+TEST(the_latest_keys_that_have_lost_a_role_are_remembered_beyond_a_deletion)
+{
+    struct command deletion;
+
+    assert_verdict_as(ALICE, owners(OWNER_ADMIN, OWNER_POWER, OWNER_VIEWER), "none");
+    assert_true(is_former(BOB));
+    assert_false(is_former(ALICE) || is_former(CAROL));
+    for (unsigned i = 0; i < FORMER_OWNERS_SIZE_MAX / FORMER_OWNER_SIZE; i++) {
+        assert_true(is_former(BOB));
+        assert_verdict_as(ALICE, owners(OWNER_ADMIN, OWNER_POWER, OWNER_NONE), "none");
+        assert_verdict_as(ALICE, owners(OWNER_ADMIN, OWNER_POWER, OWNER_VIEWER), "none");
+    }
+    assert_false(is_former(BOB));
+    fixture_must(&fixture, fixture_vm_command(&fixture, COMMAND_VM_STOPPED, WEB));
+    deletion = fixture_vm_command(&fixture, COMMAND_VM_DELETED, WEB);
+    deletion.time_s = web()->ticket_expiry_s;
+    assert_verdict_as(ALICE, deletion, "none");
+    fixture_must(&fixture, fixture_vm_command_at(&fixture, COMMAND_DISK_ERASED, WEB, 0));
+    fixture_restore(&fixture);
+    assert_true(is_former(CAROL));
+    assert_false(
+        registry_vm_is_purgeable(fixture.registry, web(), deletion.time_s + UINT64_C(89) * 86400));
+}
+
 /* --- a new key --- */
 
 static struct command replacement(uint64_t new_key)
