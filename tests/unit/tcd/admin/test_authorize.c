@@ -92,6 +92,7 @@ TEST(an_operator_launches_nothing_and_sees_no_proof)
     assert_true(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_REBOOT));
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_ALLOW));
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_RESIZE));
+    assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_REKEY));
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_POLICY_SET));
     assert_false(may(CALLER_OPERATOR, TCCP__ADMIN_REQUEST__KIND_VM_LABELS_SET));
 }

@@ -24,6 +24,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_live_detach \
 	tests/unit/tcd/core/test_lost_history \
 	tests/unit/tcd/core/test_policy_changes \
+	tests/unit/tcd/core/test_rekeys \
 	tests/unit/tcd/core/test_rescue_run \
 	tests/unit/tcd/core/test_spread \
 	tests/unit/tcd/core/test_strict_mode \
@@ -65,6 +66,7 @@ tests_unit_tcd_core_test_disks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_plan_check_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_live_detach_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_rekeys_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rescue_run_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_spread_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_strict_mode_LDADD = $(LINK_CORE_TEST)

@@ -52,6 +52,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_MEMORY_FOUND] = "registration generation",
     [COMMAND_VM_ALLOWED] = "generation",
     [COMMAND_VM_LABELED] = "generation",
+    [COMMAND_VM_REKEYED] = "generation",
     [COMMAND_POLICY_CHANGED] = "generation",
     [COMMAND_OWNERS_CHANGED] = "",
     [COMMAND_KEY_REPLACED] = "",
@@ -618,6 +619,14 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command.actor = fixture_key_id(FIXTURE_ALICE);
         command.vm.labels = view_string("labels");
         command.vm.labels_number = 1;
+        break;
+    case COMMAND_VM_REKEYED:
+        fixture_add_guests(fixture);
+        must(fixture, fixture_lasting_launch(fixture, 1, 0));
+        fixture_bring_up(fixture, 1);
+        command = fixture_vm_command(fixture, kind, 1);
+        command.actor = fixture_key_id(FIXTURE_ALICE);
+        command.vm.rekey_step = REKEY_BEGIN;
         break;
     case COMMAND_VM_RESIZED:
         fixture_add_guests(fixture);
