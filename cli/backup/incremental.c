@@ -13,6 +13,7 @@
 #include "lib/client/base/files.h"
 #include "lib/client/base/size_text.h"
 
+#include <libgen.h>
 #include <stdlib.h>
 
 static struct value *entry_value(const struct backup_entry *entry)
@@ -63,7 +64,6 @@ struct catalog_command {
     struct phrase root; /* of `from`, if the user has named one VM's directory */
     struct backup_query query;
     struct private_key *identity;
-    struct public_key *launched_by;
     struct backup_catalog catalog;
     struct backup_chain chain;
 };
@@ -74,26 +74,40 @@ static void catalog_command_cleanup(struct catalog_command *command)
     backup_catalog_free(&command->catalog);
     client_session_cleanup(&command->query.session);
     private_key_cleanup(&command->identity);
-    public_key_cleanup(&command->launched_by);
 }
 
 /* `vm backup schedule` shows a VM's own directory, so --from accepts that too. */
 static void root_find(struct catalog_command *command)
 {
-    char *root = command->root.text, *slash;
+    struct phrase path = phrase_of("%s", command->from.url);
+    const char *parent = "";
 
-    command->root = phrase_of("%s", command->from.url);
-    while ((slash = strrchr(root, '/')) && !slash[1]) {
-        *slash = '\0';
+    if (!backup_directory_matches(basename(path.text), "")) {
+        return;
     }
-    if (backup_directory_matches(slash ? slash + 1 : root, "")) {
-        if (!strstr(root, "://")) {
-            command->root = phrase_of("%s/..", command->from.url);
-        } else if (slash) {
-            *slash = '\0';
-        }
-        command->from.url = root;
+    command->root = phrase_of("%s", dirname(path.text));
+    path = command->root;
+    if (backup_name_is_salted(basename(path.text), NULL)) {
+        command->root = phrase_of("%s", dirname(path.text));
+        parent = "/..";
     }
+    if (!strstr(command->from.url, "://")) {
+        command->root = phrase_of("%s/..%s", command->from.url, parent);
+    }
+    command->from.url = command->root.text;
+}
+
+static enum exit_code launcher_read(const struct cli *cli, struct backup_query *query)
+{
+    const char *word = option_value(cli, "launched-by");
+    OWN(public_key) struct public_key *key = NULL;
+
+    query->trusts_launcher = cli->assume_yes;
+    if (word && hex_decode(word, query->launched_by.bytes, SHA256_SIZE) != STATUS_OK) {
+        CLI_TRY(public_key_load(&cli->client, word, &key));
+        query->launched_by = public_key_id(key);
+    }
+    return EXIT_DONE;
 }
 
 /* With --from, no coordinator is asked unless the command needs one for more. */
@@ -111,11 +125,7 @@ static enum exit_code query_read(const struct cli *cli, bool needs_session,
     if (cli->argument_count > 0 && !word_may_name(query->word)) {
         return report_usage(cli, "NAME|ID is neither the name nor the id of a VM");
     }
-    if (option_is_set(cli, "launched-by")) {
-        CLI_TRY(
-            public_key_load(&cli->client, option_value(cli, "launched-by"), &command->launched_by));
-    }
-    query->launched_by = command->launched_by;
+    CLI_TRY(launcher_read(cli, query));
     if (needs_session || !query->from) {
         CLI_TRY(cli_session_open(cli, false, &query->session));
         query->identity = session_identity(query->session)->key;
@@ -138,6 +148,8 @@ static enum exit_code chain_open(const struct cli *cli, bool needs_session,
         return report_usage(
             cli, "BACKUP is a name that `vm backup list` shows, such as 20260102T030405Z");
     }
+    command->query.is_for_one = true;
+    command->query.time_s = time_s;
     CLI_TRY(query_read(cli, needs_session, command));
     CLI_TRY(backup_catalog_open(&cli->client, &command->query, &command->catalog));
     CLI_TRY(backup_chain_open(&command->catalog, time_s, &command->chain));
@@ -149,22 +161,36 @@ static enum exit_code chain_open(const struct cli *cli, bool needs_session,
 
 /* --- list --- */
 
+static const char *place_name(const struct backup_catalog *catalog, size_t place)
+{
+    const char *path = catalog->places[place].directory.text, *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
 static enum exit_code vms_list(const struct cli *cli, struct catalog_command *command)
 {
     static const struct column columns[] = {{"NAME", "name", 0}, {"ID", "id", 0}, {NULL, NULL, 0}};
-    OWN(object_list) struct object_list directories = {0};
+    const struct backup_catalog *catalog = &command->catalog;
     OWN(value) struct value *list = value_list();
 
-    CLI_TRY(
-        backup_catalog_list_vms(&cli->client, &command->query, &command->catalog, &directories));
-    if (directories.count == 0 && command->query.from) {
+    CLI_TRY(backup_catalog_list_vms(&cli->client, &command->query, &command->catalog));
+    if (catalog->place_count == 0 && command->query.from) {
         note(cli, "no VM has backups there; --from names what holds the directories NAME.ID, which "
                   "in the image store is KEY-ID/" BACKUP_STORE_DIRECTORY);
     }
-    for (size_t i = 0; i < directories.count; i++) {
-        const char *name = directories.entries[i].name, *dot = strrchr(name, '.');
-        struct value *row = value_object();
+    for (size_t i = 0; i < catalog->place_count; i++) {
+        const char *name = place_name(catalog, i), *dot = strrchr(name, '.');
+        bool is_repeated = false;
+        struct value *row;
 
+        for (size_t k = 0; k < i; k++) {
+            is_repeated |= strcmp(place_name(catalog, k), name) == 0;
+        }
+        if (is_repeated) {
+            continue;
+        }
+        row = value_object();
         value_set(row, "name", value_format("%.*s", (int)(dot - name), name));
         value_set_string(row, "id", dot + 1);
         value_add(list, row);
@@ -218,6 +244,7 @@ static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, st
     }
     catalog->entries[index].is_whole = strcmp(state, "stored") == 0;
     value_set_string(row, "state", state);
+    value_set_string(row, "directory", catalog->places[entry.place].directory.text);
     value_add(list, row);
     return EXIT_DONE;
 }
@@ -257,7 +284,7 @@ static struct value *chain_value(const struct catalog_command *command)
     value_set_string(object, "backup", backup_name_of(manifest->time_s).text);
     value_set_time(object, "taken_at", manifest->time_s);
     value_set_string(object, "name", manifest->name);
-    value_set_hex(object, "vm", digest_view(&command->catalog.vm.id));
+    value_set_hex(object, "vm", digest_view(&command->catalog.maker->id));
     value_set(object, "second_disks", disks);
     value_set_number(object, "chain", command->chain.count);
     return object;
@@ -340,8 +367,13 @@ static enum exit_code restore_run(struct cli *cli)
                             "takes with --out DIR");
     }
     CLI_TRY(name ? name_check(cli, name, request.out) : launch_options_refuse(cli));
-    CLI_TRY(setting_perimeter_id(cli, &request.perimeter_id));
+    CLI_TRY(setting_perimeter(cli) ? setting_perimeter_id(cli, &request.perimeter_id) : EXIT_DONE);
     CLI_TRY(chain_open(cli, name != NULL, &command));
+    if (!setting_perimeter(cli)) {
+        request.perimeter_id = command.catalog.maker->scope.perimeter_id;
+        note(cli, "the result is signed for the perimeter that made the backup; to import it into "
+                  "another one, name that with --perimeter");
+    }
     if (name) {
         session_restart_timeout(command.query.session);
         CLI_TRY(vm_launch_foresee(cli, command.query.session, name, &command.chain.spec,
@@ -381,8 +413,9 @@ static enum exit_code delete_run(struct cli *cli)
     if (catalog->location.directory) {
         return report_usage(cli, "--from names a local directory: remove it yourself");
     }
-    CLI_TRY(confirm(cli, "Delete all %zu backups in %s, and make no more there", catalog->count,
-                    backup_location_show(&catalog->location, catalog->directory.text).text));
+    CLI_TRY(confirm(cli, "Delete all %zu backups in %s%s, and make no more there", catalog->count,
+                    backup_location_show(&catalog->location, catalog->directory.text).text,
+                    catalog->place_count > 1 ? " and in the VM's other directories" : ""));
     CLI_TRY(backup_catalog_delete(&command.catalog));
     bucket_versions_report(&command.catalog.location);
     value_set_string(object, "name", catalog->vm.name);
@@ -432,14 +465,15 @@ const struct cli_command vm_incremental_commands[] = {
      "export` would. With --name it then runs `vm import`, whose options it accepts. The directory "
      "is the new VM's image, so keep it. The old VM is not changed, and need not exist.\n"
      "With --from and --out, and without --name, it needs no coordinator. The result is signed for "
-     "--perimeter.\n"
+     "--perimeter, by default the one that made the backup.\n"
      "Examples:\n"
      "  tccpctl vm backup restore web --name web2 --wait\n"
      "  tccpctl vm backup restore web 20260102T030405Z --from bucket --out backup",
      vm_restore_options, restore_run},
     {"vm", "backup delete", "NAME|ID", 1, 1, "delete all backups of a VM, and its schedule",
      "Deleting a VM leaves its backups in place, and they no longer expire. This command removes "
-     "those at the VM's destination, or in the bucket that --from names. It asks for confirmation, "
+     "those at all of the VM's destinations, or in the bucket that --from names. It asks for "
+     "confirmation, "
      "unless you pass --yes.",
      list_options, delete_run},
     {0},

@@ -48,14 +48,11 @@ struct owner_job owner_report_job(struct owner_report *report, struct client_ses
 void owner_report_warn(const struct owner_report *report)
 {
     if (report->has_lost_admin) {
-        client_alert(
-            &report->cli->client, "former-administrator",
-            "a former administrator still knows the keys of these VMs and disks, and who "
-            "gets their files can read even what is written later, in snapshots and "
-            "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
-            "separate: see `tccpctl vm policy set --help`. Scheduled backups may have "
-            "stopped: repeat `tccpctl vm backup schedule --to`, for a bucket with a new login, and "
-            "revoke the old one");
+        client_alert(&report->cli->client, "former-administrator",
+                     "a former administrator still knows the keys of these VMs and disks, and who "
+                     "gets their files can read even what is written later, in snapshots and "
+                     "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
+                     "separate: see `tccpctl vm policy set --help`.");
     }
 }
 

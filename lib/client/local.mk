@@ -12,6 +12,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup_rescue.c \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/backup/backup_catalog.c %D%/backup/backup_catalog.h \
+	%D%/backup/backup_history.c %D%/backup/backup_history.h \
 	%D%/backup/backup_location.c %D%/backup/backup_location.h \
 	%D%/backup/bucket_choice.c %D%/backup/bucket_choice.h \
 	%D%/backup/backup_restore.c %D%/backup/backup_restore.h \

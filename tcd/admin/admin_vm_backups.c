@@ -1,8 +1,10 @@
 /* An owner's requests about a VM's incremental backups (tcd/core/disk/vm_backups.h). */
 #include "lib/base/message.h"
+#include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/reconcile/disk/backup_jobs.h"
 #include "tcd/reconcile/disk/backup_orders.h"
@@ -21,6 +23,14 @@ void admin_vm_backup_schedule(struct admin_call *call)
     struct backup_plan *plan = &command.backup.plan;
 
     if (!vm) {
+        return;
+    }
+    if (registry_level(admin_registry(call->session->admin)) >= LEVEL_BACKUP_PLACES) {
+        entropy_fill(&command.backup.salt, sizeof command.backup.salt);
+    }
+    if (!message_read_optional_digest(call->request->vm_backup_schedule->forgotten_place,
+                                      &command.backup.forgotten_place)) {
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the place to forget");
         return;
     }
     if (given) {
@@ -77,6 +87,49 @@ static void schedule_describe(const struct admin *admin, const struct vm *vm,
     }
 }
 
+struct listed_places {
+    Tccp__VmBackupPlace messages[BACKUP_EARLIER_PLACE_COUNT_MAX];
+    Tccp__VmBackupPlace *pointers[BACKUP_EARLIER_PLACE_COUNT_MAX];
+    struct object_path directories[BACKUP_EARLIER_PLACE_COUNT_MAX];
+};
+
+static void places_describe(const struct vm *vm, struct listed_places *room, Tccp__VmBackups *reply)
+{
+    for (unsigned i = 0; i < vm->backups.earlier_count; i++) {
+        const struct backup_place *place = &vm->backups.earlier[i];
+        Tccp__VmBackupPlace *message = room->pointers[i] = &room->messages[i];
+
+        room->directories[i] = backup_place_directory(place);
+        tccp__vm_backup_place__init(message);
+        message->id = protobuf_data(digest_view(&place->id));
+        message->destination = protobuf_data(bytes_view(&place->destination));
+        message->directory = room->directories[i].text;
+        message->is_login_exposed = place->is_login_exposed;
+        reply->removal_has_failed |= place->removal_has_failed;
+    }
+    reply->earlier = room->pointers;
+    reply->n_earlier = vm->backups.earlier_count;
+    reply->predecessors = protobuf_data(bytes_view(&vm->backups.predecessors));
+    reply->needs_destination = backup_places_obstacle(vm) != NULL;
+}
+
+/* An earlier client would search the present directory for all backups, so it gets only those. */
+static void entries_place(const struct vm_backups *backups, bool has_all_places,
+                          Tccp__VmBackups *reply)
+{
+    reply->n_kept = 0;
+    for (unsigned i = 0; i < backups->kept_count; i++) {
+        for (unsigned k = 0; k < backups->earlier_count; k++) {
+            if (backups->earlier[k].number == backups->kept[i].place) {
+                reply->kept[i]->place = k + 1;
+            }
+        }
+        if (has_all_places || reply->kept[i]->place == 0) {
+            reply->kept[reply->n_kept++] = reply->kept[i];
+        }
+    }
+}
+
 static void backups_answer(struct admin_call *call, const struct vm *vm,
                            const struct admin_list *kept)
 {
@@ -84,6 +137,7 @@ static void backups_answer(struct admin_call *call, const struct vm *vm,
     struct object_path directory = backup_orders_directory(vm);
     Tccp__VmBackupPlan plan = TCCP__VM_BACKUP_PLAN__INIT;
     Tccp__VmBackups reply = TCCP__VM_BACKUPS__INIT;
+    struct listed_places places;
     uint64_t expired[CORE_BACKUP_COUNT_MAX];
 
     plan.interval_s = backups->plan.interval_s;
@@ -108,6 +162,8 @@ static void backups_answer(struct admin_call *call, const struct vm *vm,
         expired[reply.n_expired] = backups->expired[reply.n_expired].time_s;
     }
     schedule_describe(call->session->admin, vm, &reply);
+    places_describe(vm, &places, &reply);
+    entries_place(backups, call->request->vm_backups_get->all_places, &reply);
     admin_answer(call, &reply.base);
 }
 

@@ -53,10 +53,13 @@ static bool is_meant(const struct backup_catalog *catalog, const Tccp__VmBackupM
 {
     const struct owned_vm *vm = &catalog->vm;
     const char *word = catalog->query->word;
+    const char *const names[] = {manifest->name, vm->request.name, catalog->newest_name.text};
+    bool is_named = vm->status != NULL;
 
-    return vm->status ||
-           backup_directory_matches(backup_vm_directory("", manifest->name, &vm->id).text, word) ||
-           backup_directory_matches(backup_vm_directory("", vm->request.name, &vm->id).text, word);
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        is_named |= backup_directory_matches(backup_vm_directory("", names[i], &vm->id).text, word);
+    }
+    return is_named;
 }
 
 enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s,
@@ -88,9 +91,9 @@ enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s
                            backup_location_show(&catalog->location, catalog->directory.text).text,
                            chain->manifests[0]->name, catalog->query->word);
     }
-    return client_check_either(client, "read the VM's settings",
-                               spec_read(&catalog->vm, chain->manifests[0], &chain->spec, &refusal),
-                               &refusal);
+    return client_check_either(
+        client, "read the VM's settings",
+        spec_read(catalog->maker, chain->manifests[0], &chain->spec, &refusal), &refusal);
 }
 
 /* --- the image --- */
@@ -340,8 +343,8 @@ static enum exit_code source_open(const struct backup_catalog *catalog,
     (void)message_digest(disk->id, &keys.disk);
     (void)snprintf(keys.name, sizeof keys.name, "%s", disk->name);
     sources->store.client = catalog->client;
-    status = *disk->name ? backup_sources_add_data(sources, &catalog->vm, &keys)
-                         : backup_sources_add_boot(sources, &catalog->vm);
+    status = *disk->name ? backup_sources_add_data(sources, catalog->maker, &keys)
+                         : backup_sources_add_boot(sources, catalog->maker);
     sources->at[0].disk.name = disk->name;
     return client_check(catalog->client, "open the key of a disk", status);
 }
@@ -377,7 +380,7 @@ static enum exit_code disk_restore(const struct backup_chain *chain, const Tccp_
 static enum exit_code work_begin(const struct backup_chain *chain, const char *what,
                                  const char *out, struct image_work *work)
 {
-    work->manifest = chain->catalog->vm.request.manifest;
+    work->manifest = chain->catalog->maker->request.manifest;
     work->manifest.second_disk_count = 0;
     vm_spec_to_image(&chain->spec, &work->manifest);
     CLIENT_TRY(image_work_begin(chain->catalog->client, what, out, work));
@@ -426,7 +429,7 @@ enum exit_code backup_chain_restore(const struct backup_chain *chain,
     CLIENT_TRY(
         image_work_sign(catalog->client, &work, catalog->query->identity, &request->perimeter_id));
     work.description.time_s = manifest->time_s;
-    CLIENT_TRY(backup_finish(catalog->client, &catalog->vm, &chain->spec, &work, ret_result));
+    CLIENT_TRY(backup_finish(catalog->client, catalog->maker, &chain->spec, &work, ret_result));
     ret_result->taken_at_s = manifest->time_s;
     return EXIT_DONE;
 }

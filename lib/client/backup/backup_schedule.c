@@ -1,6 +1,7 @@
 #include "lib/client/backup/backup_schedule.h"
 
 #include "lib/base/message.h"
+#include "lib/client/backup/backup_history.h"
 #include "lib/client/backup/bucket_choice.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/disk_find.h"
@@ -20,6 +21,7 @@ enum exit_code backup_status_ask(struct client_session *session, const struct di
     const Tccp__VmBackups *status;
 
     request.vm = protobuf_data(digest_view(vm));
+    request.all_places = true;
     CLIENT_TRY(
         session_ask_if_known(session, what, ADMIN_REQUEST(vm_backups_get, &request), ret_response));
     if (!*ret_response) {
@@ -34,6 +36,16 @@ enum exit_code backup_status_ask(struct client_session *session, const struct di
                : client_fail_status(session_context(session), what, STATUS_MALFORMED);
 }
 
+enum exit_code backup_store_open(struct client_session *session, struct backup_location *location)
+{
+    CLIENT_TRY(store_client_open(session, &location->store));
+    return location->store.objects
+               ? EXIT_DONE
+               : client_fail(session_context(session), EXIT_FAILED,
+                             "ask the operator to configure the same image store on all members",
+                             "the backups are in the image store, but the leader names none");
+}
+
 enum exit_code backup_plan_open(struct client_session *session, const struct owned_vm *vm,
                                 const Tccp__VmBackups *status, struct backup_location *location)
 {
@@ -41,13 +53,7 @@ enum exit_code backup_plan_open(struct client_session *session, const struct own
     OWN(backup_destination) struct backup_destination destination = {.ca = {0}};
 
     if (status->plan->destination.len == 0) {
-        CLIENT_TRY(store_client_open(session, &location->store));
-        return location->store.objects
-                   ? EXIT_DONE
-                   : client_fail(
-                         client, EXIT_FAILED,
-                         "ask the operator to configure the same image store on all members",
-                         "the backups are in the image store, but the leader names none");
+        return backup_store_open(session, location);
     }
     CLIENT_TRY(client_check(client, "open the destination of the backups",
                             backup_destination_open(protobuf_view(status->plan->destination),
@@ -71,9 +77,16 @@ static enum exit_code plan_send(struct client_session *session, const struct dig
                        ADMIN_REQUEST(vm_backup_schedule, &request), &response);
 }
 
-enum exit_code backup_schedule_forget(struct client_session *session, const struct digest *vm)
+enum exit_code backup_schedule_forget(struct client_session *session, const struct digest *vm,
+                                      struct view earlier_place)
 {
-    return plan_send(session, vm, NULL, false);
+    Tccp__VmBackupSchedule request = TCCP__VM_BACKUP_SCHEDULE__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    request.vm = protobuf_data(digest_view(vm));
+    request.forgotten_place = protobuf_data(earlier_place);
+    return session_ask(session, SESSION_CHANGE, "forget the backups",
+                       ADMIN_REQUEST(vm_backup_schedule, &request), &response);
 }
 
 static enum exit_code times_apply(const struct client_context *client,
@@ -145,13 +158,8 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
         plan.place = protobuf_data(digest_view(&place));
         plan.destination = protobuf_data(bytes_view(&box));
     }
-    if (former->plan && former->n_kept > 0 &&
-        !view_equal(protobuf_view(plan.place), protobuf_view(former->plan->place))) {
-        client_alert(
-            client, "backups-left-behind",
-            "the %zu backups in the directory %s at the old destination stay there, and no "
-            "longer expire; `vm backup list`, `restore` and `delete` find them with --from",
-            former->n_kept, former->directory);
+    if (!keeps_destination && former->plan) {
+        CLIENT_TRY(backup_history_check_move(session, vm, former, &plan));
     }
     if (!former->plan && vm->status->vtpm) {
         vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);

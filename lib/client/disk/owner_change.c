@@ -1,5 +1,6 @@
 #include "lib/client/disk/owner_change.h"
 
+#include "lib/client/backup/backup_history.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/disk/disk_key.h"
 #include "lib/client/vm/owner_memory.h"
@@ -99,6 +100,22 @@ enum exit_code owners_change_disk(const struct owner_job *job, struct view id,
 
 /* --- VMs --- */
 
+static enum exit_code vm_draft_send(const struct owner_job *job, const struct owned_vm *vm,
+                                    const struct owner_draft *draft)
+{
+    OWN(admin_response) Tccp__AdminResponse *backups = NULL;
+
+    if (owner_draft_is_change(draft)) {
+        CLIENT_TRY(backup_history_ask(job->session, vm, &backups));
+    }
+    CLIENT_TRY(draft_send(job, draft,
+                          (struct owner_outcome){false, vm->name, digest_view(&vm->id), false}));
+    if (backups) {
+        backup_history_follow_owners(job->session, vm, backups->vm_backups, draft);
+    }
+    return EXIT_DONE;
+}
+
 static bool is_confirmed(const Tccp__VmStatus *vm)
 {
     return strcmp(vm->owners_condition, "pending") != 0;
@@ -153,8 +170,7 @@ enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_
          i++) {
         CLIENT_TRY(attached_disk_change(job, vm, vm->status->second_disks[i], draft));
     }
-    CLIENT_TRY(draft_send(job, draft,
-                          (struct owner_outcome){false, vm->name, digest_view(&vm->id), false}));
+    CLIENT_TRY(vm_draft_send(job, vm, draft));
     return owner_draft_is_change(draft) ? node_await(job->session, vm, draft) : EXIT_DONE;
 }
 
@@ -200,8 +216,7 @@ static enum exit_code vm_sweep(const struct owner_job *job, const Tccp__VmStatus
     CLIENT_TRY(vm_owner_open_by_id(job->session, &subject.vm, &vm));
     draft = owner_draft_of_vm(&vm);
     edit_apply(edit, &draft);
-    return draft_send(job, &draft,
-                      (struct owner_outcome){false, vm.name, digest_view(&vm.id), false});
+    return vm_draft_send(job, &vm, &draft);
 }
 
 static enum exit_code disk_sweep(const struct owner_job *job, const Tccp__LastingDisk *listed,

@@ -10,7 +10,7 @@
 
 #define MANIFEST_MAGIC "tccp-bm1"
 
-enum { ID_DIGITS = 16, NAME_IN_PATH_MAX = 63 };
+enum { ID_DIGITS = 16, SALT_DIGITS = 20, NAME_IN_PATH_MAX = 63 };
 
 /* --- names --- */
 
@@ -84,9 +84,37 @@ struct object_path backup_vm_directory(const char *root, const char *name, const
 {
     struct object_path path;
 
-    (void)snprintf(path.text, sizeof path.text, "%.80s%s%s.%s", root, *root ? "/" : "",
+    (void)snprintf(path.text, sizeof path.text, "%.112s%s%s.%s", root, *root ? "/" : "",
                    name_for_path(name).text, hex_short(digest_view(vm)).text);
     return path;
+}
+
+struct object_path backup_salted_root(const char *root, const struct digest *vm,
+                                      const struct digest *salt)
+{
+    struct object_path path;
+
+    if (digest_is_zero(salt)) {
+        (void)snprintf(path.text, sizeof path.text, "%.80s", root);
+    } else {
+        (void)snprintf(path.text, sizeof path.text, "%.80s%s%s-%.*s", root, *root ? "/" : "",
+                       hex_short(digest_view(vm)).text, SALT_DIGITS, hex_digest(salt).text);
+    }
+    return path;
+}
+
+bool backup_name_is_salted(const char *name, const struct digest *vm)
+{
+    return strlen(name) == ID_DIGITS + 1 + SALT_DIGITS && name[ID_DIGITS] == '-' &&
+           name[strspn(name, "0123456789abcdef-")] == '\0' &&
+           (!vm || strncmp(name, hex_short(digest_view(vm)).text, ID_DIGITS) == 0);
+}
+
+bool backup_directory_is_of(const char *directory, const struct digest *vm)
+{
+    const char *dot = strrchr(directory, '.');
+
+    return dot && strcmp(dot + 1, hex_short(digest_view(vm)).text) == 0;
 }
 
 bool backup_directory_matches(const char *directory_name, const char *word)

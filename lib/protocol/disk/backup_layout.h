@@ -5,8 +5,10 @@
  *     NAME.ID/image/SHA-256     the files of the VM's image, and the origins of its data disks
  *     NAME.ID/TIME/DISK.N       the parts of one disk (lib/disk/store_part.h), from 0
  *     NAME.ID/TIME/manifest     "tccp-bm1" | u32 size | keys (disk_keys.h) | sealed manifest
+ *     NAME.ID/keys              optional: `keys` for administrators who came after the last backup
  *
  * ID and DISK are the first 16 digits of ids. In the image store, all of it is in KEY-ID/backups/.
+ * A directory that has to be unguessable lies in another one, ID-SALT.
  *
  * Invariants:
  * - The manifest is written last and removed first, so a backup that has one is complete.
@@ -50,7 +52,15 @@ struct backup_name backup_part_name(const char *archive, uint32_t index);
 struct object_path backup_store_root(const struct digest *customer);
 /* "ROOT/NAME.ID", or without the slash if `root` is empty. */
 struct object_path backup_vm_directory(const char *root, const char *name, const struct digest *vm);
-/* Whether such a directory is that of a VM with this name, or with this id or its beginning. */
+/* "ROOT/ID-SALT" likewise, or the root itself if the salt is zero. */
+struct object_path backup_salted_root(const char *root, const struct digest *vm,
+                                      const struct digest *salt);
+/* Whether this is such a name, and of that VM unless `vm` is NULL. */
+bool backup_name_is_salted(const char *name, const struct digest *vm);
+/* Whether the path of a VM's directory ends with this id. */
+bool backup_directory_is_of(const char *directory, const struct digest *vm);
+/* Whether the name of a VM's directory is that of a VM with this name, or with this id or its
+ * beginning. */
 bool backup_directory_matches(const char *directory_name, const char *word);
 /* Whether a node may use it as a path: it is relative, and does not lead upwards. */
 bool backup_directory_is_valid(const char *directory);

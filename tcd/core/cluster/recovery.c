@@ -146,7 +146,7 @@ enum refusal_code recovery_suspect_rollback(struct registry *registry,
     /* Customers can read only the entries about their own VMs, so each VM gets one. */
     while ((vm = table_next(&registry->vms, &cursor))) {
         if (vm->state != VM_DELETED) {
-            vm_backups_doubt(vm);
+            vm_backups_doubt(registry, vm);
             rollback_call_off(registry, vm);
             suspension_suspect_rollback(registry, vm);
         }
@@ -210,7 +210,7 @@ static void vm_doubt(struct registry *registry, struct vm *vm)
     operations_forget(registry, vm);
     guest_doubt(registry, vm);
     suspension_doubt(vm);
-    vm_backups_doubt(vm);
+    vm_backups_doubt(registry, vm);
     second_disks_give_up_attaching(registry, vm, "the coordinator was recovered");
     disk_doubt(registry, &vm->disk);
     vm->lost_with_node = false;

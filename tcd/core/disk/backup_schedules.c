@@ -193,7 +193,9 @@ enum refusal_code vm_backups_schedule(struct registry *registry, const struct co
     struct vm_backups *backups = &vm->backups;
 
     TRY_VERDICT(disks_check_owner(registry, vm, command));
-    if (command->backup.plan.keep == 0) {
+    if (!digest_is_zero(&command->backup.forgotten_place)) {
+        backup_places_forget(backups, &command->backup.forgotten_place);
+    } else if (command->backup.plan.keep == 0) {
         vm_backups_drop(registry, vm);
     } else {
         TRY_VERDICT(plan_check(registry, vm, command));

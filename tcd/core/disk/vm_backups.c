@@ -124,7 +124,7 @@ void vm_backups_forget(struct vm *vm)
 {
     struct vm_backups *backups = &vm->backups;
 
-    bytes_free(&backups->destination);
+    backup_places_free(backups);
     free(backups->kept);
     free(backups->expired);
     free(backups->bases);
@@ -162,6 +162,7 @@ enum refusal_code vm_backups_begin(struct registry *registry, const struct comma
         !vm_backups_are_due(vm, now) || vm_backups_obstacle(registry, vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no backup can begin now");
     }
+    TRY_VERDICT(backup_places_begin(registry, vm, command));
     all_snapshots_drop(registry, vm);
     backups->last_s = time_s;
     /* A refusal would be seen by nobody, and the leader would repeat the command at once. */
@@ -226,6 +227,7 @@ enum refusal_code vm_backups_made(struct registry *registry, const struct comman
     backup_retention_add(registry, backups,
                          (struct kept_backup){.time_s = command->backup.time_s,
                                               .stored_size = command->backup.stored_size,
+                                              .place = backups->place,
                                               .is_authenticated = command->backup.is_authenticated,
                                               .is_full = backups->base_count == 0});
     bases_clear(backups);
@@ -257,7 +259,8 @@ enum refusal_code vm_backups_failed(struct registry *registry, const struct comm
         failure_record(registry, backups, backups->attempt.answers, command->backup.detail);
     }
     if (backups->attempt.cut_generation != 0) {
-        backup_places_expire(backups, &(struct kept_backup){.time_s = backups->attempt.time_s});
+        backup_places_expire(backups, &(struct kept_backup){.time_s = backups->attempt.time_s,
+                                                            .place = backups->place});
     }
     attempt_end(registry, vm);
     audit_text(registry, "detail", command->backup.detail);
@@ -285,10 +288,12 @@ void vm_backups_end_chain(struct vm *vm)
 
 /* In the lost history the attempt may have succeeded, and later backups may continue it. Without a
  * cut, its failure does not remove its files. */
-void vm_backups_doubt(struct vm *vm)
+void vm_backups_doubt(const struct registry *registry, struct vm *vm)
 {
     vm_backups_end_chain(vm);
     vm->backups.attempt.cut_generation = 0;
+    /* An administrator may have come and left in that history. */
+    vm->backups.needs_salt = registry->level >= LEVEL_BACKUP_PLACES && vm_backups_are_planned(vm);
 }
 
 void vm_backups_give_way(struct registry *registry, struct vm *vm)
@@ -325,6 +330,9 @@ bool vm_backups_are_consistent(const struct vm *vm)
                     : backups->kept[i].time_s <= backups->kept[i - 1].time_s)) {
             return false;
         }
+    }
+    if (!backup_places_are_consistent(vm)) {
+        return false;
     }
     if (!vm_backups_are_planned(vm)) {
         return backups->plan.interval_s == 0 && backups->kept_count == 0 &&

@@ -18,7 +18,6 @@
 #ifndef TCCP_CORE_VM_BACKUPS_H
 #define TCCP_CORE_VM_BACKUPS_H
 
-#include "lib/owners/owner_table.h"
 #include "tcd/core/registry.h"
 
 #define BACKUP_NEVER UINT64_MAX
@@ -74,9 +73,7 @@ bool vm_backups_reserve_snapshot(const struct disk *disk);
 void vm_backups_note_snapshot(const struct disk *disk, const struct vm_snapshot *taken);
 void vm_backups_end_chain(struct vm *vm);
 /* The state may be older than what the destination holds. */
-void vm_backups_doubt(struct vm *vm);
-/* Call it after the VM's owners have changed. */
-void vm_backups_note_owners(struct vm *vm, const struct owner_table *before);
+void vm_backups_doubt(const struct registry *registry, struct vm *vm);
 /* The VM is to be migrated or suspended, and does not wait for an attempt's snapshots. */
 void vm_backups_give_way(struct registry *registry, struct vm *vm);
 /* Call it while the disk is still attached. */

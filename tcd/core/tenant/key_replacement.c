@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/accounts.h"
@@ -168,6 +169,7 @@ enum refusal_code key_replace(struct registry *registry, const struct command *c
         return state_refuse_as(registry, &refusal);
     }
     holdings_move(registry, keys);
+    backup_places_replace_key(registry, keys.old_key, keys.new_key);
     quota_move(registry, keys);
     networks_move(registry, keys);
     user_move(registry, keys);

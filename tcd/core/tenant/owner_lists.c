@@ -5,8 +5,8 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/disks.h"
-#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/policy_changes.h"
@@ -191,8 +191,9 @@ static void audit_difference(struct registry *registry, const struct owner_table
     audit_text(registry, "detail", text);
 }
 
-static void vm_follow_table(struct disk *disk, const struct owner_table *before,
-                            const struct owner_table *table)
+static void vm_follow_table(const struct registry *registry, struct disk *disk,
+                            const struct owner_table *before, const struct owner_table *table,
+                            const struct digest *actor)
 {
     if (disk->is_data) {
         return;
@@ -201,7 +202,7 @@ static void vm_follow_table(struct disk *disk, const struct owner_table *before,
     if (table->policy_number > vm_policy_number_max(disk->vm)) {
         disk->vm->forgotten_policy_number = table->policy_number;
     }
-    vm_backups_note_owners(disk->vm, before);
+    backup_places_note_owners(registry, disk->vm, before, actor);
 }
 
 static void former_owners_record(const struct registry *registry, struct disk *disk,
@@ -223,7 +224,7 @@ void owners_recall(struct registry *registry, struct disk *disk, const struct ow
 
     disk->owners.table = state_copy(table->document);
     former_owners_record(registry, disk, &before, table);
-    vm_follow_table(disk, &before, table);
+    vm_follow_table(registry, disk, &before, table, &(struct digest){{0}});
     bytes_free(&former);
     if (disk->vm) {
         vm_audit(registry, disk->vm);
@@ -300,7 +301,7 @@ enum refusal_code owners_change(struct registry *registry, const struct command 
     disk->owners.former = TAKE(former.former);
     former_owners_record(registry, disk, &before, &table);
     disk_count(registry, disk);
-    vm_follow_table(disk, &before, &table);
+    vm_follow_table(registry, disk, &before, &table, &command->actor);
     disk_note_aside(registry, disk);
     owners_audit(registry, disk);
     audit_difference(registry, &before, &table);

@@ -98,7 +98,7 @@ static bool is_recallable(const struct registry *registry, const struct vm *vm,
 static void history_skip(struct registry *registry, struct vm *vm, const struct recalled_run *run)
 {
     operations_forget(registry, vm);
-    vm_backups_doubt(vm);
+    vm_backups_doubt(registry, vm);
     second_disks_give_up_attaching(registry, vm, PHRASE_ROLLED_BACK);
     for (unsigned i = 0; i < vm->disk_count; i++) {
         leftovers_forget(registry, vm->disks[i]);

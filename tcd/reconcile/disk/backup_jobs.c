@@ -2,7 +2,9 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/message.h"
+#include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/vm_backups.h"
 
 #include <string.h>
@@ -149,11 +151,9 @@ static void attempt_drive(struct backup_jobs *jobs, const struct vm *vm)
     command_propose(jobs, vm, &command, job->detail);
 }
 
-static void removal_drive(struct backup_jobs *jobs, const struct vm *vm)
+static void removal_drive(struct backup_jobs *jobs, const struct vm *vm, uint64_t time_s)
 {
-    struct command command = {.kind = COMMAND_VM_BACKUP_REMOVED,
-                              .backup.time_s =
-                                  vm->backups.expired[vm->backups.expired_count - 1].time_s};
+    struct command command = {.kind = COMMAND_VM_BACKUP_REMOVED, .backup.time_s = time_s};
     const struct job *job = steps_drive(jobs, vm, command.backup.time_s, STEP(REMOVE));
 
     if (job) {
@@ -161,17 +161,41 @@ static void removal_drive(struct backup_jobs *jobs, const struct vm *vm)
     }
 }
 
+/* An earlier destination may be gone, so no backup waits for the end of that outage. */
+static const struct expired_backup *removal_choose(struct backup_jobs *jobs, const struct vm *vm)
+{
+    const struct expired_backup *expired = backup_places_next_removal(vm);
+
+    return expired && expired->place != vm->backups.place &&
+                   vm_backups_are_due(vm, consensus_now(jobs->context->consensus)) &&
+                   !vm_backups_obstacle(context_registry(jobs->context), vm)
+               ? NULL
+               : expired;
+}
+
+static void attempt_begin(struct backup_jobs *jobs, const struct vm *vm)
+{
+    struct command command = {.kind = COMMAND_VM_BACKUP_BEGUN};
+
+    if (vm->backups.needs_salt) {
+        entropy_fill(&command.backup.salt, sizeof command.backup.salt);
+    }
+    command_propose(jobs, vm, &command, "");
+}
+
 uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm)
 {
     const uint64_t now_ms = jobs->context->now_ms, due_s = vm_backups_due_s(vm);
     uint64_t now_s;
+    const struct expired_backup *expired;
 
     if (vm->backups.attempt.time_s != 0) {
         attempt_drive(jobs, vm);
         return now_ms + AGAIN_MS;
     }
-    if (vm->backups.expired_count > 0 && !vm->backups.removal_has_failed) {
-        removal_drive(jobs, vm);
+    expired = removal_choose(jobs, vm);
+    if (expired) {
+        removal_drive(jobs, vm, expired->time_s);
         return now_ms + AGAIN_MS;
     }
     step_cancel(jobs, vm);
@@ -183,7 +207,7 @@ uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm)
         return now_ms + 1000 * min_u64(due_s - now_s, SLEEP_MAX_S);
     }
     if (!vm_backups_obstacle(context_registry(jobs->context), vm)) {
-        command_propose(jobs, vm, &(struct command){.kind = COMMAND_VM_BACKUP_BEGUN}, "");
+        attempt_begin(jobs, vm);
     }
     return now_ms + AGAIN_MS;
 }

@@ -4,6 +4,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/cluster/rotation.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/vm_backups.h"
 
 /* An order, and all that it points to. */
@@ -37,31 +38,58 @@ static void order_draft_free(struct order_draft *draft)
 }
 DEFINE_OWN_VALUE(order_draft, order_draft_free)
 
-struct object_path backup_orders_directory(const struct vm *vm)
+struct object_path backup_place_directory(const struct backup_place *place)
 {
-    return backup_vm_directory(
-        vm->backups.destination.size > 0 ? "" : backup_store_root(&vm->backups.plan.place).text,
-        vm->backups.name, &vm->id);
+    const struct object_path root =
+        backup_salted_root(place->destination.size > 0 ? "" : backup_store_root(&place->id).text,
+                           &place->vm, &place->salt);
+
+    return backup_vm_directory(root.text, place->name, &place->vm);
 }
 
-static enum status destination_find(const struct store_logins *logins, struct order_draft *draft,
-                                    struct refusal *ret_refusal)
+struct object_path backup_orders_directory(const struct vm *vm)
 {
-    const struct vm_backups *backups = &draft->vm->backups;
-    struct image_store *store = &draft->destination.store;
+    const struct backup_place place = backup_place_get(vm, vm->backups.place);
 
-    if (backups->destination.size > 0) {
-        return backup_destination_open(bytes_view(&backups->destination), draft->ticket.secret.key,
-                                       &draft->vm->id, &draft->destination) == STATUS_OK
+    return backup_place_directory(&place);
+}
+
+enum status backup_orders_open_place(const struct store_logins *logins, const struct vm *vm,
+                                     const struct vm_secret *secret,
+                                     const struct backup_place *place,
+                                     struct backup_destination *ret_destination,
+                                     struct refusal *ret_refusal)
+{
+    OWN(backup_lineage) struct backup_lineage lineage = {0};
+
+    if (place->destination.size > 0) {
+        TRY(backup_lineage_open(bytes_view(&vm->backups.predecessors), &vm->id, secret, &lineage));
+        return backup_lineage_open_destination(&lineage, bytes_view(&place->destination),
+                                               ret_destination) == STATUS_OK
                    ? STATUS_OK
                    : refuse(ret_refusal, REFUSAL_MALFORMED,
                             "the VM's key does not open its destination: set that again");
     }
-    TRY(store_logins_of_customer(logins, &backups->plan.place, store, ret_refusal));
-    return *store->login ? STATUS_OK
-                         : refuse(ret_refusal, REFUSAL_IMAGE_STORE,
-                                  "the leader has no login to an image store for the key %s",
-                                  hex_short(digest_view(&backups->plan.place)).text);
+    TRY(store_logins_of_customer(logins, &place->id, &ret_destination->store, ret_refusal));
+    return *ret_destination->store.login
+               ? STATUS_OK
+               : refuse(ret_refusal, REFUSAL_IMAGE_STORE,
+                        "the leader has no login to an image store for the key %s",
+                        hex_short(digest_view(&place->id)).text);
+}
+
+/* Only an expired backup can be in an earlier place. */
+static struct backup_place place_of(const struct backup_step *step)
+{
+    const struct vm_backups *backups = &step->vm->backups;
+
+    for (unsigned i = 0; i < backups->expired_count; i++) {
+        if (backups->expired[i].time_s == step->time_s &&
+            step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_REMOVE) {
+            return backup_place_get(step->vm, backups->expired[i].place);
+        }
+    }
+    return backup_place_get(step->vm, backups->place);
 }
 
 static const struct digest *profile_of(const struct order_draft *draft)
@@ -210,6 +238,7 @@ static enum status manifest_make(const struct registry *registry, const struct b
         disk_list[manifest.n_disks++] = disk_describe(&disks.at[i], &step->archives[i], &rooms[i]);
     }
     manifest.disks = disk_list;
+    manifest.predecessors = protobuf_data(bytes_view(&vm->backups.predecessors));
     entropy_fill(nonce, sizeof nonce);
     TRY(backup_manifest_seal(&manifest, &keys, draft->ticket.secret.key, nonce, &draft->manifest));
     draft->order.manifest = protobuf_data(bytes_view(&draft->manifest));
@@ -221,22 +250,24 @@ enum status backup_orders_build(const struct reconcile_context *context,
                                 const struct backup_step *step, struct bytes *ret_order,
                                 struct refusal *ret_refusal)
 {
+    const struct backup_place place = place_of(step);
     OWN(order_draft)
     struct order_draft draft = {.vm = step->vm,
-                                .directory = backup_orders_directory(step->vm),
+                                .directory = backup_place_directory(&place),
                                 .order = TCCP__VM_BACKUP_ORDER__INIT};
 
     TRY(launch_request_parse(bytes_view(&step->vm->request), &draft.request, ret_refusal));
     if (key_release_open_ticket(keys, step->vm, &draft.request, &draft.ticket) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_TICKET, "the coordinator cannot open the VM's ticket");
     }
-    TRY(destination_find(logins, &draft, ret_refusal));
+    TRY(backup_orders_open_place(logins, step->vm, &draft.ticket.secret, &place, &draft.destination,
+                                 ret_refusal));
     draft.order.vm = protobuf_data(digest_view(&step->vm->id));
     draft.order.time_s = step->time_s;
     draft.order.step = step->kind;
     draft.order.store = image_store_to_message(&draft.destination.store, &draft.store_message);
     draft.order.store->ca = protobuf_data(bytes_view(&draft.destination.ca));
-    draft.order.is_image_store = step->vm->backups.destination.size == 0;
+    draft.order.is_image_store = place.destination.size == 0;
     draft.order.directory = draft.directory.text;
     if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD) {
         TRY(upload_describe(logins, &draft));

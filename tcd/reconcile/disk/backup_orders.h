@@ -9,7 +9,7 @@
 #ifndef TCCP_TCD_BACKUP_ORDERS_H
 #define TCCP_TCD_BACKUP_ORDERS_H
 
-#include "lib/protocol/disk/backup_layout.h"
+#include "lib/protocol/disk/backup_lineage.h"
 #include "tcd/reconcile/image/store_logins.h"
 #include "tcd/reconcile/key/key_release.h"
 
@@ -27,8 +27,17 @@ struct backup_step {
     const struct backup_archive *archives; /* for the manifest, in the order of the disks */
 };
 
-/* The VM's directory at the destination. */
+/* The path at the destination. It can hold a secret, which only administrators may see. */
+struct object_path backup_place_directory(const struct backup_place *place);
+/* The same for the VM's present place. */
 struct object_path backup_orders_directory(const struct vm *vm);
+/* Finds the URL and the login of one of the VM's places. The caller frees them in either case. */
+WARN_UNUSED enum status backup_orders_open_place(const struct store_logins *logins,
+                                                 const struct vm *vm,
+                                                 const struct vm_secret *secret,
+                                                 const struct backup_place *place,
+                                                 struct backup_destination *ret_destination,
+                                                 struct refusal *ret_refusal);
 /* The result holds a login, so the caller wipes it. A refusal's detail is for the VM's owners. */
 WARN_UNUSED enum status backup_orders_build(const struct reconcile_context *context,
                                             const struct key_release *keys,

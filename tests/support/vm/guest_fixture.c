@@ -155,6 +155,9 @@ struct command fixture_backup_command(const struct fixture *fixture, enum comman
         command.backup.bases[command.backup.base_count++] =
             (struct backup_base){disks.at[i].disk->id, sequence, sequence};
     }
+    if (registry_level(fixture->registry) >= LEVEL_BACKUP_PLACES) {
+        command.backup.salt = fixture_digest("salt", backups->place);
+    }
     if (kind == COMMAND_VM_BACKUP_FAILED) {
         strcpy(command.backup.detail, "the bucket is full");
     }
