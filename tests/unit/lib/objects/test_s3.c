@@ -194,11 +194,12 @@ static void zeroes_put(struct bucket *bucket, size_t size)
 
 TEST(a_large_upload_gets_its_md5_once_the_server_demands_one)
 {
+    static const char demand[] = FAILURE("400", "InvalidRequest");
     OWN(bucket) struct bucket bucket = {0};
 
     bucket_open(&bucket, "", true,
-                ANSWERS("403 No\n", "200 OK\n", "404 No\n", "200 OK\n", "404 No\n",
-                        FAILURE("400", "InvalidRequest"), "200 OK\n", "404 No\n", "200 OK\n"));
+                ANSWERS("403 No\n", "200 OK\n", "404 No\n", "200 OK\n", "404 No\n", demand,
+                        "200 OK\n", "404 No\n", "200 OK\n"));
     zeroes_put(&bucket, 1);
     assert_string_equal(bucket.log, "HEAD /f signed,PUT /f signed k7iFrf4NoInN9jSQT9WfcQ==,");
     zeroes_put(&bucket, LARGE_SIZE);
