@@ -70,6 +70,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/codec/schema.c %D%/codec/schema.h \
 	%D%/disk/second_disk_records.c \
 	%D%/disk/live_detach.c %D%/disk/live_detach.h \
+	%D%/disk/in_place.c %D%/disk/in_place.h \
 	%D%/disk/second_disks.c %D%/disk/second_disks.h \
 	%D%/tenant/sessions.c %D%/tenant/sessions.h \
 	%D%/codec/snapshot.c %D%/codec/snapshot.h \

@@ -231,6 +231,8 @@ struct vm_snapshot {
         state;       /* in which its files open; while it is wanted, the least that may be */
     uint64_t size;   /* bytes: the disk's, when it was asked for */
     uint64_t time_s; /* since when it has its status */
+    /* The steady time at which a replaced disk is deleted (in_place.h); 0 for other snapshots. */
+    uint64_t expires_s;
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* why it failed */
     bool is_thin;                            /* See thin_backups.h. */
 };
@@ -250,6 +252,9 @@ struct vm_snapshots {
     /* A start may have begun to overwrite the files, so this snapshot may be the only whole copy.
      * It is 0 again once the disk has been opened. */
     uint64_t begun_restore;
+    /* While a restored backup ends with this write, the VM's vTPM is in the snapshot of this
+     * number. */
+    uint64_t tpm_sequence, tpm_snapshot;
     /* Snapshots of earlier eras that an owner has deleted, until their files are removed. */
     unsigned deleted_count;
     struct deleted_snapshot {
@@ -518,6 +523,18 @@ struct vm_rekey {
     bool was_running;   /* The old VM ran when its rekey began. */
 };
 
+/* The VM's last restore of a backup into its own disks (in_place.h). */
+struct in_place_restore {
+    uint64_t number; /* This counts the restores. */
+    uint64_t time_s; /* of the backup */
+    char snapshot[CORE_NAME_LENGTH_MAX + 1];
+    /* The disks and the chain are empty once it has ended. */
+    unsigned disk_count;
+    struct restored_disk *disks;
+    struct bytes chain;
+    char failure[CORE_DETAIL_LENGTH_MAX + 1];
+};
+
 struct vm_place {
     uint64_t node;         /* node.id; 0: nowhere */
     uint64_t registration; /* under which it got there */
@@ -580,6 +597,7 @@ struct vm {
     struct vm_rekey rekey;
     struct bytes origin; /* sealed; empty unless it has replaced another VM */
     struct vm_backups backups;
+    struct in_place_restore in_place;
     struct vm_health health;
     struct vm_suspension suspension;
     struct bytes rescue; /* an owner's request for this run; see rescue_run.h */

@@ -20,6 +20,7 @@
 #include "tcd/core/disk/disk_location.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/pool_moves.h"
 #include "tcd/core/disk/second_disks.h"
@@ -351,6 +352,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_BACKUP_MADE] = vm_backups_made,
     [COMMAND_VM_BACKUP_FAILED] = vm_backups_failed,
     [COMMAND_VM_BACKUP_REMOVED] = vm_backups_removed,
+    [COMMAND_IN_PLACE_REQUESTED] = in_place_request,
+    [COMMAND_IN_PLACE_ENDED] = in_place_end,
+    [COMMAND_SNAPSHOTS_EXPIRED] = in_place_expire,
     [COMMAND_VM_REKEYED] = rekey_apply,
     [COMMAND_VM_RESIZED] = guest_resize,
     [COMMAND_POLICY_CHANGED] = vm_change_policy,

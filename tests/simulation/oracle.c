@@ -280,6 +280,9 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_VM_BACKUP_MADE:
     case COMMAND_VM_BACKUP_FAILED:
     case COMMAND_VM_BACKUP_REMOVED:
+    case COMMAND_IN_PLACE_REQUESTED:
+    case COMMAND_IN_PLACE_ENDED:
+    case COMMAND_SNAPSHOTS_EXPIRED:
     case COMMAND_VM_BACKUPS_REVIEWED:
     case COMMAND_VM_REKEYED:
     case COMMAND_VM_RESIZED:

@@ -4,11 +4,15 @@
 
 #include "lib/base/sha256.h"
 
+/* The disks that a restore in place replaces are kept in snapshots whose name begins with this. */
+#define REPLACED_SNAPSHOT_PREFIX "before-restore-"
+
 enum {
     BACKUP_INTERVAL_MIN_S = 60,
     BACKUP_INTERVAL_MAX_S = 366 * 86400,
     BACKUP_KEEP_MAX = 400,
     BACKUP_FULL_EVERY_MAX = 100,
+    BACKUP_CHAIN_SIZE_MAX = 16 * 1024,                       /* bytes of a VmBackupChain */
     BACKUP_CA_SIZE_MAX = 8192,                               /* bytes of PEM */
     BACKUP_DESTINATION_SIZE_MAX = BACKUP_CA_SIZE_MAX + 1024, /* bytes, when it is sealed */
     BACKUP_EARLIER_PLACE_COUNT_MAX = 8,

@@ -41,6 +41,11 @@ Tccp__DiskOrder *disk_order_to_message(const struct disk_order *order,
     room->message.saved_generation = order->saved_generation;
     room->message.must_resume = order->must_resume;
     room->message.memory_size = order->memory_size;
+    room->message.may_be_missing = order->may_be_missing;
+    room->message.tpm_snapshot = order->tpm_snapshot;
+    if (order->tpm_snapshot != 0) {
+        room->message.tpm_state = disk_state_to_message(&order->tpm_state, &room->tpm_state);
+    }
     return &room->message;
 }
 
@@ -63,6 +68,8 @@ bool disk_order_of_message(const Tccp__DiskOrder *message, struct disk_order *re
 
     if (!message || !disk_state_of_message(message->state, &order.state) ||
         !disk_size_is_good(message->size) || !snapshots_read(message, &order) ||
+        (message->tpm_snapshot != 0 &&
+         !disk_state_of_message(message->tpm_state, &order.tpm_state)) ||
         (message->storage[0] && !typed_is_valid(TYPED_NAME, message->storage, NULL))) {
         return false;
     }
@@ -70,6 +77,8 @@ bool disk_order_of_message(const Tccp__DiskOrder *message, struct disk_order *re
     order.saved_generation = message->saved_generation;
     order.must_resume = message->must_resume;
     order.memory_size = message->memory_size;
+    order.may_be_missing = message->may_be_missing;
+    order.tpm_snapshot = message->tpm_snapshot;
     memcpy(order.storage, message->storage, strlen(message->storage) + 1);
     *ret_order = order;
     return true;

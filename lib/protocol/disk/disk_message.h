@@ -13,7 +13,7 @@ bool disk_state_of_message(const Tccp__DiskState *message, struct disk_state *re
 
 struct disk_order_message {
     Tccp__DiskOrder message;
-    Tccp__DiskState state;
+    Tccp__DiskState state, tpm_state;
     uint64_t snapshots[DISK_SNAPSHOT_COUNT_MAX];
 };
 /* Likewise. */

@@ -59,6 +59,11 @@ struct disk_order {
     uint64_t saved_generation; /* Memory that was saved under this grant may be resumed. */
     bool must_resume;          /* The start fails unless the disk holds that memory. */
     uint64_t memory_size;      /* bytes of the largest memory that it may hold, or has ever held */
+    bool may_be_missing;       /* The snapshot that is wanted does not fail for lack of files. */
+    /* If the disk opens at the write of `state`, it gets the vTPM of this snapshot. 0: it has its
+     * own. */
+    uint64_t tpm_snapshot;
+    struct disk_state tpm_state; /* in which that opens */
 };
 
 static inline bool disk_order_has_snapshot(const struct disk_order *order, uint64_t number)

@@ -137,6 +137,9 @@
     X(VM_BACKUP_MADE, "vm-backup-made", RESTS_GENERATION, 0)                                       \
     X(VM_BACKUP_FAILED, "vm-backup-failed", RESTS_GENERATION, 0)                                   \
     X(VM_BACKUP_REMOVED, "vm-backup-removed", RESTS_GENERATION, 0)                                 \
+    X(IN_PLACE_REQUESTED, "in-place-requested", RESTS_GENERATION, BY_CUSTOMER)                     \
+    X(IN_PLACE_ENDED, "in-place-ended", RESTS_GENERATION, BY_CUSTOMER)                             \
+    X(SNAPSHOTS_EXPIRED, "snapshots-expired", RESTS_GENERATION, 0)                                 \
     X(VM_BACKUPS_REVIEWED, "vm-backups-reviewed", RESTS_GENERATION, 0)                             \
     X(DISK_INHERITED, "disk-inherited", RESTS_REGISTRATION, 0)                                     \
     X(DISK_FOUND, "disk-found", RESTS_REGISTRATION, 0)                                             \
@@ -413,6 +416,11 @@ struct backup_base {
     struct digest disk;
     uint64_t since;    /* It has to hold all writes after this one. */
     uint64_t sequence; /* of the last backup's snapshot */
+};
+
+struct restored_disk {
+    struct digest id;
+    struct disk_state state; /* in the backup */
 };
 
 enum stop_cause { STOP_ENDED, STOP_LOST, STOP_FAILED };
@@ -726,6 +734,16 @@ struct command {
             struct backup_base bases[DISK_SLOT_COUNT];
             char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* FAILED, REMOVED */
         } backup;
+        struct {
+            struct digest vm; /* first */
+            uint64_t time_s;  /* REQUESTED, like the next four */
+            struct core_name snapshot;
+            unsigned disk_count;
+            struct restored_disk disks[DISK_SLOT_COUNT];
+            struct view chain;
+            uint64_t number; /* ENDED, like the failure */
+            char failure[CORE_DETAIL_LENGTH_MAX + 1];
+        } in_place;
         struct disk_label disk_found;
         struct disk_location disk_located;
         struct health_subscription health_watched;

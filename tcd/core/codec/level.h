@@ -67,6 +67,7 @@ enum {
     LEVEL_STRICT = 9,         /* the statement on strict mode */
     LEVEL_FIFTH_FORMAT = 9,   /* VMs of format 5 */
     LEVEL_DISK_REFUSALS = 9,  /* the refusal of a disk is recorded by its name */
+    LEVEL_IN_PLACE = 9,       /* backups are restored into their own VM */
     LEVEL_BACKUP_PLACES = 9,  /* backups outlive a change of their destination or of owners */
     LEVEL_BACKUP_CHECKS = 9,  /* nodes authenticate backups, and check their chains */
     LEVEL_STEADY_CLOCK = 9,   /* a clock that cannot jump, and backups kept by periods */

@@ -11,6 +11,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
@@ -448,6 +449,15 @@ static enum status restore_migrations(struct registry *registry)
 
 enum status records_finish(struct registry *registry)
 {
+    const struct vm *vm;
+    size_t cursor = 0;
+
+    /* This needs the VM's data disks, whose records follow its own. */
+    while ((vm = table_next(&registry->vms, &cursor))) {
+        if (!in_place_is_consistent(vm)) {
+            return STATUS_MALFORMED;
+        }
+    }
     if (registry->restoring.blob || !cpus_are_all_used(registry) ||
         !rekeys_are_consistent(registry)) {
         return STATUS_MALFORMED;

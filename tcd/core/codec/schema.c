@@ -106,6 +106,11 @@ static bool rekey_is_empty(const void *rekey)
     return ((const struct vm_rekey *)rekey)->phase == REKEY_NONE;
 }
 
+static bool in_place_is_empty(const void *part)
+{
+    return ((const struct in_place_restore *)part)->number == 0;
+}
+
 static bool recall_is_empty(const void *part)
 {
     const struct vm_recall *recall = part;
@@ -795,6 +800,21 @@ BODY(VM_BACKUP_REMOVED, vm_backup_ended,
     TEXT(detail, backup.detail),
     VALUE(damaged_s, backup.damaged_s),
     VALUE(lacks_base, backup.is_full));
+static LAYOUT(restored_disk, struct restored_disk,
+    DIGEST(id, id),
+    PART(state, state, disk_state));
+BODY(IN_PLACE_REQUESTED, in_place_requested,
+    DIGEST(vm, in_place.vm),
+    VALUE(time_s, in_place.time_s),
+    NAME(snapshot, in_place.snapshot),
+    PART_LIST(disks, in_place.disks, in_place.disk_count, restored_disk, 1, DISK_SLOT_COUNT),
+    VIEW(chain, in_place.chain, 1, BACKUP_CHAIN_SIZE_MAX));
+BODY(IN_PLACE_ENDED, in_place_ended,
+    DIGEST(vm, in_place.vm),
+    VALUE(number, in_place.number),
+    TEXT(failure, in_place.failure));
+BODY(SNAPSHOTS_EXPIRED, snapshots_expired,
+    DIGEST(vm, in_place.vm));
 BODY(SNAPSHOT_ASSIGNED, snapshot_numbered,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.snapshot_number),
@@ -1129,6 +1149,7 @@ static LAYOUT(disk_snapshot, struct vm_snapshot,
     VALUE(size, size),
     VALUE(time_s, time_s),
     TEXT(detail, detail),
+    VALUE(expires_s, expires_s),
     VALUE(is_thin, is_thin));
 
 static LAYOUT(deleted_snapshot, struct deleted_snapshot,
@@ -1142,6 +1163,8 @@ static LAYOUT(disk_snapshots, struct vm_snapshots,
     VALUE(restore, restore),
     VALUE(unconfirmed_below, unconfirmed_below),
     VALUE(begun_restore, begun_restore),
+    VALUE(tpm_snapshot, tpm_snapshot),
+    VALUE(tpm_sequence, tpm_sequence),
     PART_LIST(deleted, deleted, deleted_count, deleted_snapshot, 0, DISK_SNAPSHOT_COUNT_MAX),
     OPTIONAL_PART(before_restore, before_restore, disk_state, disk_state_is_empty));
 
@@ -1259,6 +1282,14 @@ static LAYOUT(vm_backups_record, struct vm_backups,
     VALUE(failed_at_s, failed_at_s),
     TEXT(failure, failure));
 
+static LAYOUT(in_place_record, struct in_place_restore,
+    VALUE_IN(number, number, 1, UINT64_MAX),
+    VALUE(time_s, time_s),
+    TEXT(snapshot, snapshot),
+    PART_LIST(disks, disks, disk_count, restored_disk, 0, DISK_SLOT_COUNT),
+    BYTES(chain, chain, 0, BACKUP_CHAIN_SIZE_MAX),
+    TEXT(failure, failure));
+
 LAYOUT(vm_record, struct vm,
     DIGEST(id, id),
     ENUM(state, state, vm_states),
@@ -1271,6 +1302,7 @@ LAYOUT(vm_record, struct vm,
     OPTIONAL_PART(rekey, rekey, vm_rekey_record, rekey_is_empty),
     BYTES(origin, origin, 0, VM_ORIGIN_BOX_SIZE),
     OPTIONAL_PART(backups, backups, vm_backups_record, backups_are_empty),
+    OPTIONAL_PART(in_place, in_place, in_place_record, in_place_is_empty),
     NAME(name, name),
     DIGEST(customer, customer),
     DIGEST(image, image),

@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/disk/thin_backups.h"
@@ -58,14 +59,28 @@ const struct vm_snapshot *snapshot_wanted(const struct disk *disk)
     return find_wanted(disk);
 }
 
-const struct vm_snapshot *snapshot_to_restore(const struct disk *disk)
+static struct vm_snapshot *find_numbered(const struct disk *disk, uint64_t number)
 {
     for (unsigned i = 0; i < disk->snapshots.count; i++) {
-        if (disk->snapshots.items[i].number == disk->snapshots.restore) {
+        if (disk->snapshots.items[i].number == number) {
             return &disk->snapshots.items[i];
         }
     }
     return NULL;
+}
+
+const struct vm_snapshot *snapshot_to_restore(const struct disk *disk)
+{
+    return find_numbered(disk, disk->snapshots.restore);
+}
+
+/* A pending restore of another snapshot may yet be cancelled. */
+const struct vm_snapshot *snapshot_holding_tpm(const struct disk *disk)
+{
+    const struct vm_snapshots *all = &disk->snapshots;
+    const struct disk_state *files = all->restore != 0 ? &all->before_restore : &disk->state;
+
+    return files->sequence == all->tpm_sequence ? find_numbered(disk, all->tpm_snapshot) : NULL;
 }
 
 uint64_t disk_footprint(const struct disk *disk)
@@ -76,6 +91,20 @@ uint64_t disk_footprint(const struct disk *disk)
         if (disk->snapshots.items[i].status != SNAPSHOT_FAILED &&
             !disk->snapshots.items[i].is_thin) {
             size += disk->snapshots.items[i].size;
+        }
+    }
+    return size;
+}
+
+uint64_t disk_quota_size(const struct disk *disk)
+{
+    uint64_t size = disk_footprint(disk);
+
+    for (unsigned i = 0; i < disk->snapshots.count; i++) {
+        const struct vm_snapshot *snapshot = &disk->snapshots.items[i];
+
+        if (snapshot->expires_s != 0 && snapshot->status != SNAPSHOT_FAILED) {
+            size -= snapshot->size;
         }
     }
     return size;
@@ -211,6 +240,10 @@ const struct node *snapshot_taker(const struct registry *registry, const struct 
 {
     const struct vm_snapshot *wanted = find_wanted(disk);
 
+    /* A disk that is about to be replaced is kept with its very last write. */
+    if (in_place_is_under_way(disk->vm) && !vm_has_ended(disk->vm)) {
+        return NULL;
+    }
     return wanted && !may_be_written_unseen(registry, disk->vm)
                ? find_handler(registry, disk, wanted->taker)
                : NULL;
@@ -307,6 +340,13 @@ static enum refusal_code check_request(struct registry *registry, const struct d
     if (disk->snapshots.begun_restore != 0) {
         return refuse_half_restored(registry);
     }
+    /* The new snapshot would hold the backup's vTPM. */
+    if (snapshot_holding_tpm(disk) && disk->vm->state != VM_RUNNING) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "its vTPM is still in the snapshot %s: start the VM first, or restore "
+                            "that snapshot",
+                            snapshot_holding_tpm(disk)->name.text);
+    }
     /* The disk may yet be the files of another node, which would lack the snapshot. */
     if (disk_is_local(disk) && (disk->spare != 0 || disk->vm->peer_complete)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
@@ -337,14 +377,14 @@ static bool may_exceed_quota(const struct registry *registry, const struct disk 
     return registry_level(registry) >= LEVEL_EXPORT_QUOTA && is_for_export(name);
 }
 
-enum snapshot_purpose { FOR_OWNER, FOR_BACKUP, FOR_THIN_BACKUP };
+enum snapshot_purpose { FOR_OWNER, FOR_BACKUP, FOR_THIN_BACKUP, FOR_RESTORE };
 
 /* Of disks of one VM, which are all different. */
 static enum refusal_code check_requests(struct registry *registry, struct disk *const *disks,
                                         unsigned count, const char *name,
                                         enum snapshot_purpose purpose)
 {
-    const bool is_for_backup = purpose != FOR_OWNER;
+    const bool is_for_backup = purpose == FOR_BACKUP || purpose == FOR_THIN_BACKUP;
     uint64_t snapshot_count = registry->disk_snapshot_count, size = 0;
     bool is_exempt = true;
 
@@ -364,7 +404,7 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
                                 CORE_DISK_SNAPSHOT_COUNT_MAX);
         }
         size += disks[i]->size;
-        is_exempt &= is_for_backup || may_exceed_quota(registry, disks[i], name);
+        is_exempt &= purpose != FOR_OWNER || may_exceed_quota(registry, disks[i], name);
     }
     if (purpose == FOR_THIN_BACKUP) {
         return REFUSAL_NONE;
@@ -373,8 +413,8 @@ static enum refusal_code check_requests(struct registry *registry, struct disk *
                      : disk_check_space(registry, disks[0]->vm, size);
 }
 
-static const struct vm_snapshot *request(struct registry *registry, struct disk *disk,
-                                         const struct core_name *name, bool is_thin)
+static struct vm_snapshot *request(struct registry *registry, struct disk *disk,
+                                   const struct core_name *name, bool is_thin)
 {
     struct vm_snapshot *snapshot = find_named(disk, name->text);
 
@@ -460,6 +500,37 @@ enum refusal_code snapshots_request_for_backup(struct registry *registry, struct
     return REFUSAL_NONE;
 }
 
+enum refusal_code snapshots_keep_until(struct registry *registry, struct disk *const *disks,
+                                       unsigned count, const struct core_name *name,
+                                       uint64_t expires_s)
+{
+    struct disk *lacking[DISK_SLOT_COUNT];
+    unsigned lacking_count = 0;
+
+    for (unsigned i = 0; i < count; i++) {
+        if (!snapshot_to_restore(disks[i])) {
+            lacking[lacking_count++] = disks[i];
+        }
+    }
+    if (lacking_count > 0) {
+        TRY_VERDICT(check_requests(registry, lacking, lacking_count, name->text, FOR_RESTORE));
+    }
+    for (unsigned i = 0; i < count; i++) {
+        struct vm_snapshot *pending = find_numbered(disks[i], disks[i]->snapshots.restore);
+
+        if (!pending) {
+            struct vm_snapshot *snapshot = request(registry, disks[i], name, false);
+
+            disk_uncount(registry, disks[i]);
+            snapshot->expires_s = expires_s;
+            disk_count(registry, disks[i]);
+        } else if (pending->expires_s != 0) {
+            pending->expires_s = expires_s;
+        }
+    }
+    return REFUSAL_NONE;
+}
+
 static bool wants_as_first(const struct disk *disk)
 {
     const struct vm_snapshot *own = find_wanted(disk), *first = find_wanted(&disk->vm->disk);
@@ -538,6 +609,9 @@ enum refusal_code snapshot_taken(struct registry *registry, const struct command
     snapshot->time_s = registry_now(registry).date_s;
     snapshot_note(registry, disk, snapshot);
     disk_audit_state(registry, &snapshot->state);
+    if (snapshot->expires_s != 0) {
+        in_place_advance(registry, disk->vm);
+    }
     return REFUSAL_NONE;
 }
 
@@ -615,7 +689,8 @@ static enum refusal_code refuse_unnamed(struct registry *registry)
                         registry->command->vm.snapshot.text);
 }
 
-void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_snapshot *snapshot)
+void snapshot_remove(struct registry *registry, struct disk *disk,
+                     const struct vm_snapshot *snapshot)
 {
     /* Without this, a node would take its files for those of a snapshot that was forgotten. */
     if (registry_level(registry) >= LEVEL_DISPOSAL &&
@@ -624,7 +699,7 @@ void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_sna
         disk->snapshots.deleted[disk->snapshots.deleted_count++].number = snapshot->number;
     }
     disk_uncount(registry, disk);
-    list_remove(&disk->snapshots, snapshot);
+    list_remove(&disk->snapshots, find_numbered(disk, snapshot->number));
     disk_count(registry, disk);
     snapshots_litter(disk);
 }
@@ -639,6 +714,11 @@ static enum refusal_code check_deletion(struct registry *registry, struct disk *
     if (snapshot->number == disk->snapshots.restore) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "its disk is to become this snapshot at its next start");
+    }
+    if (snapshot == snapshot_holding_tpm(disk)) {
+        return state_refuse(
+            registry, REFUSAL_WRONG_STATE,
+            "this snapshot holds its vTPM until it has run from the restored backup");
     }
     return snapshot->number == snapshot_needed(disk) ? refuse_half_restored(registry)
                                                      : REFUSAL_NONE;
@@ -730,21 +810,38 @@ enum refusal_code snapshot_restore(struct registry *registry, const struct comma
 
     TRY_VERDICT(group_check(registry, command, check_restore, &group));
     for (unsigned i = 0; i < group.count; i++) {
-        struct disk *disk = group.disks[i];
-        const struct vm_snapshot *snapshot = find_named(disk, command->vm.snapshot.text);
-
-        ASSERT(snapshot);
-        if (disk->snapshots.restore == 0) {
-            disk->snapshots.before_restore = disk->state;
-        }
-        disk->snapshots.restore = snapshot->number;
-        remember(registry, disk, snapshot->state,
-                 "its disk becomes a snapshot's at its next start");
-        audit_text(registry, "snapshot", snapshot->name.text);
-        audit_number(registry, "number", snapshot->number);
-        digest_touch_vm(registry, disk->vm);
+        restore_schedule(registry, group.disks[i],
+                         find_named(group.disks[i], command->vm.snapshot.text));
     }
     return REFUSAL_NONE;
+}
+
+void restore_schedule(struct registry *registry, struct disk *disk,
+                      const struct vm_snapshot *snapshot)
+{
+    ASSERT(snapshot);
+    if (disk->snapshots.restore == 0) {
+        disk->snapshots.before_restore = disk->state;
+    }
+    disk->snapshots.restore = snapshot->number;
+    remember(registry, disk, snapshot->state, "its disk becomes a snapshot's at its next start");
+    audit_text(registry, "snapshot", snapshot->name.text);
+    audit_number(registry, "number", snapshot->number);
+    digest_touch_vm(registry, disk->vm);
+}
+
+void restore_supersede(struct registry *registry, struct disk *disk, struct disk_state state)
+{
+    struct vm_snapshots *all = &disk->snapshots;
+    /* The backup then has the present vTPM, which helps if the replaced files are damaged. */
+    const bool is_same = disk->state.closed && digest_equal(&disk->state.chain, &state.chain);
+    const bool moves_tpm = !disk->is_data && disk->vm->guest.traits.vtpm && !is_same;
+
+    all->tpm_snapshot = moves_tpm ? all->restore : 0;
+    all->tpm_sequence = moves_tpm ? state.sequence : 0;
+    all->unconfirmed_below = 0;
+    restore_end(disk);
+    remember(registry, disk, state, "a backup was restored into its disks");
 }
 
 void restore_begin(const struct registry *registry, struct disk *disk)

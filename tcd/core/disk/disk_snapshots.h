@@ -19,9 +19,14 @@ const struct vm_snapshot *snapshot_by_name(const struct disk *disk, const char *
 const struct vm_snapshot *snapshot_wanted(const struct disk *disk);
 /* The one whose files take the disk's place at the next start. */
 const struct vm_snapshot *snapshot_to_restore(const struct disk *disk);
+/* Returns the snapshot with the VM's vTPM while the disk holds a backup that has not run, or NULL.
+ */
+const struct vm_snapshot *snapshot_holding_tpm(const struct disk *disk);
 
-/* Bytes that the disk and its snapshots count for, against a quota and a node's space. */
+/* Bytes that the disk and its snapshots count for, against a node's space. */
 uint64_t disk_footprint(const struct disk *disk);
+/* The same against a quota, which leaves out the disks that a restore in place has replaced. */
+uint64_t disk_quota_size(const struct disk *disk);
 
 /* The node that can take the wanted snapshot now; NULL: it has to wait. One that is not its `taker`
  * needs SNAPSHOT_ASSIGNED first. May look at all nodes. */
@@ -62,7 +67,13 @@ enum refusal_code snapshots_tidied(struct registry *registry, const struct comma
 /* Asks for one of each disk, outside the quota. It writes no leaf, and neither does the next. */
 enum refusal_code snapshots_request_for_backup(struct registry *registry, struct vm *vm,
                                                const struct core_name *name, bool is_thin);
-void snapshot_remove(struct registry *registry, struct disk *disk, struct vm_snapshot *snapshot);
+/* Asks for a snapshot of each disk that expires at this steady time. A disk that is to become a
+ * snapshot gets no other, but that one is kept until then too. It writes no leaf. */
+enum refusal_code snapshots_keep_until(struct registry *registry, struct disk *const *disks,
+                                       unsigned count, const struct core_name *name,
+                                       uint64_t expires_s);
+void snapshot_remove(struct registry *registry, struct disk *disk,
+                     const struct vm_snapshot *snapshot);
 /* For what has to wait for the wanted one. */
 enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk);
 
@@ -79,6 +90,11 @@ void snapshot_give_up(struct registry *registry, struct disk *disk, const char *
 void snapshots_litter(struct disk *disk);
 /* The number of the snapshot that must not be deleted because of a restore, or 0. */
 uint64_t snapshot_needed(const struct disk *disk);
+/* Makes the disk become this snapshot at the next start. It stops the VM, and writes a leaf. */
+void restore_schedule(struct registry *registry, struct disk *disk,
+                      const struct vm_snapshot *snapshot);
+/* Drops that restore, because the disk now holds a backup in this state. It writes a leaf. */
+void restore_supersede(struct registry *registry, struct disk *disk, struct disk_state state);
 /* The VM is started, so its node may begin a pending restore. */
 void restore_begin(const struct registry *registry, struct disk *disk);
 /* The disk was opened, and is what it is. */

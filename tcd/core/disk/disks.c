@@ -22,6 +22,7 @@
 static struct disk_order order_of(const struct disk *disk, bool lists_thin)
 {
     const struct vm_snapshots *snapshots = &disk->snapshots;
+    const struct vm_snapshot *holder = snapshot_holding_tpm(disk);
     struct disk_order order = {.state = disk->state, .size = disk->size};
 
     memcpy(order.storage, disk->storage, sizeof order.storage);
@@ -32,6 +33,12 @@ static struct disk_order order_of(const struct disk *disk, bool lists_thin)
         }
     }
     order.restore = snapshots->restore;
+    order.may_be_missing = snapshot_wanted(disk) && snapshot_wanted(disk)->expires_s != 0;
+    /* If that snapshot is gone, the start fails instead of using the backup's vTPM. */
+    if (snapshots->restore == 0 && disk->state.sequence == snapshots->tpm_sequence) {
+        order.tpm_snapshot = snapshots->tpm_snapshot;
+        order.tpm_state = holder ? holder->state : (struct disk_state){0};
+    }
     if (!disk->is_data && suspension_is_supported(disk->vm)) {
         order.saved_generation = suspension_generation(disk->vm);
         order.must_resume = suspension_is_saved(disk->vm);
@@ -161,6 +168,10 @@ static void take_opening(const struct registry *registry, struct disk *disk,
     disk->state = (struct disk_state){
         .writer = disk_generation(disk), .sequence = opened->sequence, .chain = opened->chain};
     disk->is_opening = false;
+    /* A snapshot brings its own vTPM. */
+    if (disk->snapshots.restore != 0) {
+        disk->snapshots.tpm_snapshot = disk->snapshots.tpm_sequence = 0;
+    }
     restore_end(disk);
     backup_checks_note_opening(registry, disk);
 }

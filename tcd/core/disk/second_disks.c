@@ -8,6 +8,7 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/index.h"
 #include "tcd/core/tenant/accounts.h"
@@ -401,6 +402,7 @@ static void detach(struct registry *registry, struct disk *disk, const char *det
     struct vm *vm = disk->vm;
 
     ASSERT(vm);
+    in_place_close(disk->vm, "a disk was detached");
     vm_backups_lose_disk(registry, disk);
     snapshot_give_up(registry, disk, "the disk was detached");
     if (vm_has_ended(vm) && vm->guest.cards_held_until_s > disk->held_until_s) {

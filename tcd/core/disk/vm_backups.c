@@ -7,6 +7,7 @@
 #include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/vm/vms.h"
 
@@ -290,6 +291,7 @@ void vm_backups_end_chain(struct vm *vm)
  * cut, its failure does not remove its files. */
 void vm_backups_doubt(const struct registry *registry, struct vm *vm)
 {
+    in_place_close(vm, "the coordinator was recovered, or may have been rolled back");
     vm_backups_end_chain(vm);
     vm->backups.attempt.cut_generation = 0;
     /* An administrator may have come and left in that history. */

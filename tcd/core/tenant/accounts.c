@@ -16,7 +16,7 @@ static uint64_t excess_of(size_t request_size)
 static struct account share_of(const struct vm *vm)
 {
     struct account share = {
-        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_footprint(&vm->disk)},
+        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_quota_size(&vm->disk)},
         .request_excess_size = excess_of(vm->request.size + vm->policy_change.size) +
                                excess_of(vm->disk.owners.list.size),
         .last_words_size = vm->guest.last_words.size,
@@ -132,7 +132,7 @@ void account_add_disk(struct registry *registry, struct disk *disk)
     account->second_disk_count++;
     account->request_excess_size += excess_of(disk->owners.list.size);
     registry->request_excess_size += excess_of(disk->owners.list.size);
-    account->used[BOUND_DISK] += disk_footprint(disk);
+    account->used[BOUND_DISK] += disk_quota_size(disk);
     registry->disk_snapshot_count += disk->snapshots.count;
     if (second_disk_reserves_name(disk)) {
         table_insert(&registry->second_disks_by_name, disk);
@@ -147,7 +147,7 @@ void account_remove_disk(struct registry *registry, const struct disk *disk)
     account->second_disk_count--;
     account->request_excess_size -= excess_of(disk->owners.list.size);
     registry->request_excess_size -= excess_of(disk->owners.list.size);
-    account->used[BOUND_DISK] -= disk_footprint(disk);
+    account->used[BOUND_DISK] -= disk_quota_size(disk);
     registry->disk_snapshot_count -= disk->snapshots.count;
     account_close_if_empty(registry, account);
     if (second_disk_reserves_name(disk)) {

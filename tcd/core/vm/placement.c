@@ -37,6 +37,7 @@ struct placement_demand placement_demand_of(const struct vm *vm, const struct no
     demand.needs |= vm->epoch != 0 ? CAPABILITY_EARLIER_EPOCHS : 0;
     demand.needs |= vm->policy_number != 0 ? CAPABILITY_POLICY_CHANGES : 0;
     demand.needs |= vm->has_changed_boot_data ? CAPABILITY_BOOT_CHANGES : 0;
+    demand.needs |= snapshot_holding_tpm(&vm->disk) ? CAPABILITY_IN_PLACE_RESTORES : 0;
     if (runs_on || demand.suspended) {
         demand.cpu = vm->cpu;
     }

@@ -194,6 +194,7 @@ enum refusal_code suspension_check_command(struct registry *registry, const stru
         [COMMAND_DISK_ADDED] = true,           [COMMAND_DISK_ATTACHED] = true,
         [COMMAND_DISK_DETACHED] = true,        [COMMAND_POLICY_CHANGED] = true,
         [COMMAND_DISK_MOVE_REQUESTED] = true,  [COMMAND_DETACH_REQUESTED] = true,
+        [COMMAND_IN_PLACE_REQUESTED] = true,
     };
     const struct digest *actor = &registry->command->actor;
 

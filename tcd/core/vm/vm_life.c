@@ -1,5 +1,6 @@
 /* The commands of a VM's life, from its launch to its tombstone. What all commands about VMs share
  * is in vms.c. */
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/vms.h"
 
@@ -460,6 +461,7 @@ void vm_bury(struct registry *registry, struct vm *vm, bool keeps_files)
     rekey_forget(registry, vm);
     ownership_note_action(registry, vm, ACTION_DELETE);
     account_add_tombstone(registry, &vm->customer, TOMBSTONE_VM);
+    in_place_close(vm, "the VM was deleted");
     second_disks_outlive(registry, vm);
     disk_delete(vm, keeps_files);
     vm_set_owner(registry, vm, (struct vm_place){0});

@@ -6,6 +6,7 @@
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/thin_backups.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
@@ -75,6 +76,9 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_BACKUP_FAILED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
     [COMMAND_VM_BACKUPS_REVIEWED] = ~IN(VM_DELETED),
     [COMMAND_VM_BACKUP_REMOVED] = ~IN(VM_DELETED),
+    [COMMAND_IN_PLACE_REQUESTED] = IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
+    [COMMAND_IN_PLACE_ENDED] = ~IN(VM_DELETED),
+    [COMMAND_SNAPSHOTS_EXPIRED] = ~(IN(VM_MIGRATING) | IN(VM_DELETED)),
     [COMMAND_SNAPSHOT_ASSIGNED] = IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_SNAPSHOT_TAKEN] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
     [COMMAND_SNAPSHOT_FAILED] = IN(VM_RUNNING) | IN(VM_STOPPED) | IN(VM_LOST),
@@ -212,6 +216,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     TRY_VERDICT(rekey_check_command(registry, vm, kind));
     TRY_VERDICT(suspension_check_command(registry, vm, kind));
     TRY_VERDICT(rescue_run_check_command(registry, vm, kind));
+    TRY_VERDICT(in_place_check_command(registry, vm, kind));
     if (kind == COMMAND_VM_STOP_REQUESTED && suspension_is_saved(vm) &&
         !recovery_doubts(registry, vm)) {
         return REFUSAL_NONE;
@@ -457,6 +462,7 @@ void vm_free(struct vm *vm)
     free(vm->actions);
     health_forget(vm);
     vm_backups_forget(vm);
+    in_place_close(vm, "");
     free(vm);
 }
 

@@ -310,6 +310,41 @@ void fixture_upgrade(struct fixture *fixture, unsigned node)
     fixture_must(fixture, command);
 }
 
+void fixture_allow_in_place(struct fixture *fixture, unsigned node)
+{
+    struct command command = fixture_node_command(fixture, COMMAND_HOST_REPORTED, node);
+
+    command.host_reported = fixture_node(fixture, node)->host;
+    command.host_reported.guest_version = GUEST_VERSION_LATEST;
+    command.host_reported.capabilities |= CAPABILITY_IN_PLACE_RESTORES;
+    fixture_must(fixture, command);
+}
+
+struct command fixture_in_place_command(const struct fixture *fixture, enum command_kind kind,
+                                        unsigned vm)
+{
+    const struct vm *record = fixture_vm(fixture, vm);
+    struct command command = fixture_vm_command(fixture, kind, vm);
+
+    command.actor =
+        kind == COMMAND_IN_PLACE_REQUESTED ? fixture_key_id(FIXTURE_ALICE) : (struct digest){{0}};
+    command.in_place = (__typeof__(command.in_place)){.vm = record->id,
+                                                      .time_s = 1,
+                                                      .snapshot = {REPLACED_SNAPSHOT_PREFIX "1"},
+                                                      .disk_count = record->disk_count,
+                                                      .chain = view_string("chain"),
+                                                      .number = record->in_place.number};
+    for (unsigned i = 0; i < record->disk_count; i++) {
+        command.in_place.disks[i] = (struct restored_disk){
+            record->disks[i]->id, fixture_disk_state(record->disks[i]->state.writer, 1, true)};
+    }
+    if (kind == COMMAND_SNAPSHOTS_EXPIRED) {
+        command.time_s += 7 * 86400;
+        command.steady_s = command.time_s;
+    }
+    return command;
+}
+
 struct command fixture_owners_change(const struct disk *disk, const enum owner_role roles[3])
 {
     static uint8_t list[OWNER_LIST_SIZE_MAX];

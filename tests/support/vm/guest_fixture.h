@@ -41,6 +41,12 @@ struct command fixture_snapshot_command(const struct fixture *fixture, enum comm
  * the next backup to be removed. */
 struct command fixture_backup_command(const struct fixture *fixture, enum command_kind kind,
                                       unsigned vm);
+/* The node reports that it restores backups in place. */
+void fixture_allow_in_place(struct fixture *fixture, unsigned node);
+/* Alice's request to restore all disks to their first write, the leader's report of its success, or
+ * the leader's command a week later. */
+struct command fixture_in_place_command(const struct fixture *fixture, enum command_kind kind,
+                                        unsigned vm);
 struct digest fixture_disk_id(unsigned disk);
 const struct disk *fixture_second_disk(const struct fixture *fixture, unsigned disk);
 /* Alice's about this second disk, which is named "disk-N" and has FIXTURE_DISK_SIZE; or that

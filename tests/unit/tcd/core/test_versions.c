@@ -108,6 +108,9 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_BACKUP_MADE] = "generation",
     [COMMAND_VM_BACKUP_FAILED] = "generation",
     [COMMAND_VM_BACKUP_REMOVED] = "generation",
+    [COMMAND_IN_PLACE_REQUESTED] = "generation",
+    [COMMAND_IN_PLACE_ENDED] = "generation",
+    [COMMAND_SNAPSHOTS_EXPIRED] = "generation",
     [COMMAND_VM_BACKUPS_REVIEWED] = "generation",
     [COMMAND_DISK_ADDED] = "generation",
     [COMMAND_DISK_ATTACHED] = "generation",
@@ -226,6 +229,21 @@ static struct command make_of_backup(struct fixture *fixture, enum command_kind 
         }
     }
     return fixture_backup_command(fixture, kind, 1);
+}
+
+static struct command make_of_in_place(struct fixture *fixture, enum command_kind kind)
+{
+    must(fixture, make_of_backup(fixture, COMMAND_VM_BACKUP_SCHEDULED));
+    fixture_allow_in_place(fixture, 0);
+    if (kind != COMMAND_IN_PLACE_REQUESTED) {
+        must(fixture, fixture_in_place_command(fixture, COMMAND_IN_PLACE_REQUESTED, 1));
+        must(fixture, fixture_vm_command(fixture, COMMAND_VM_STOPPED, 1));
+        must(fixture, fixture_snapshot_command(fixture, COMMAND_SNAPSHOT_TAKEN, 1, 0, ""));
+    }
+    if (kind == COMMAND_SNAPSHOTS_EXPIRED) {
+        must(fixture, fixture_in_place_command(fixture, COMMAND_IN_PLACE_ENDED, 1));
+    }
+    return fixture_in_place_command(fixture, kind, 1);
 }
 
 static struct command make_of_snapshot(struct fixture *fixture, enum command_kind kind)
@@ -676,6 +694,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
     case COMMAND_VM_BACKUP_REMOVED:
     case COMMAND_VM_BACKUPS_REVIEWED:
         command = make_of_backup(fixture, kind);
+        break;
+    case COMMAND_IN_PLACE_REQUESTED:
+    case COMMAND_IN_PLACE_ENDED:
+    case COMMAND_SNAPSHOTS_EXPIRED:
+        command = make_of_in_place(fixture, kind);
         break;
     case COMMAND_DISK_ADDED:
     case COMMAND_DISK_ATTACHED:
