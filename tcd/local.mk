@@ -47,6 +47,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_evidence.c \
 	%D%/admin/admin_export.c \
 	%D%/admin/admin_images.c \
+	%D%/admin/admin_in_place.c \
 	%D%/admin/admin_health.c %D%/admin/admin_health.h \
 	%D%/admin/admin_launch.c \
 	%D%/admin/admin_list.c %D%/admin/admin_list.h \

@@ -388,6 +388,7 @@ enum status backup_upload_run(struct backup_upload *upload, struct refusal *ret_
         return chain_check(upload, ret_refusal);
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_REMOVE:
         return call_run(&call, "--remove-backup", name.text, ret_refusal);
+    case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE:
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_CANCEL:
     case _TCCP__VM_BACKUP_STEP_IS_INT_SIZE:
         break;

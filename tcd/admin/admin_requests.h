@@ -106,6 +106,7 @@ enum admin_when {
     X(VM_EXPORT, CUSTOMER, CONFIRMED, admin_vm_export)                                             \
     X(VM_BACKUP_SCHEDULE, CUSTOMER, AT_ONCE, admin_vm_backup_schedule)                             \
     X(VM_BACKUP_CREATE, CUSTOMER, AT_ONCE, admin_vm_backup_create)                                 \
+    X(VM_BACKUP_RESTORE, CUSTOMER, AT_ONCE, admin_vm_backup_restore)                               \
     X(VM_BACKUPS_GET, CUSTOMER, CONFIRMED, admin_vm_backups_get)                                   \
     /* What goes on inside a guest is its owners' business, and so is whether it runs on. */       \
     X(VM_ATTEST, CUSTOMER, CONFIRMED, admin_vm_attest)                                             \

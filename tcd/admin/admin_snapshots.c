@@ -216,9 +216,8 @@ static enum status foresee_restore(const struct disk *disk, const char *name,
     return STATUS_OK;
 }
 
-/* Of a VM that has its memory and CPUs now, and gives them back before it asks for them again. */
-static enum status foresee_start(const struct admin_session *session, const struct vm *vm,
-                                 struct refusal *ret_refusal)
+enum status admin_foresee_start(const struct admin_session *session, const struct vm *vm,
+                                struct refusal *ret_refusal)
 {
     static const enum quota_bound bounds[] = {BOUND_MEMORY, BOUND_VCPUS};
     const struct registry *registry = admin_registry(session->admin);
@@ -325,7 +324,7 @@ static void foresee(struct admin_call *call, const Tccp__VmSnapshotRestore *requ
     }
     if (name_check(disk, request->name, request->number, &refusal) != STATUS_OK ||
         foresee_restore(disk, request->name, &refusal) != STATUS_OK ||
-        (start_follows && foresee_start(call->session, vm, &refusal) != STATUS_OK)) {
+        (start_follows && admin_foresee_start(call->session, vm, &refusal) != STATUS_OK)) {
         admin_refuse(call, &refusal);
     } else if (!start_follows) {
         foresight_answer(call);

@@ -25,6 +25,10 @@ const struct vm *admin_find_vm(struct admin_call *call, ProtobufCBinaryData name
 /* admin_propose(), of a command about this VM as it is now. */
 void admin_change_vm(struct admin_call *call, const struct vm *vm, struct command *command);
 
+/* Refuses if a VM that has its memory and CPUs now would not get them again after a stop. */
+WARN_UNUSED enum status admin_foresee_start(const struct admin_session *session,
+                                            const struct vm *vm, struct refusal *ret_refusal);
+
 /* The id of a second disk in a request; zeroes where there is none, which means the VM's first.
  * False: the call was answered. */
 bool admin_disk_id(struct admin_call *call, ProtobufCBinaryData bytes, struct digest *ret_id);

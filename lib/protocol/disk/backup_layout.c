@@ -297,6 +297,23 @@ enum status backup_manifest_open(struct view file, struct view key, const struct
 
 /* --- orders --- */
 
+bool restored_chain_is_valid(const Tccp__VmBackupChain *chain)
+{
+    bool is_valid = chain && chain->n_disks > 0 && chain->n_disks <= DISK_SLOT_COUNT;
+
+    for (size_t i = 0; is_valid && i < chain->n_disks; i++) {
+        const Tccp__VmBackupChainDisk *disk = chain->disks[i];
+
+        is_valid = disk->id.len == SHA256_SIZE && disk->digest.len == SHA256_SIZE &&
+                   disk_state_of_message(disk->state, &(struct disk_state){0}) &&
+                   disk->n_times_s > 0 && disk->n_part_counts == disk->n_times_s;
+        for (size_t k = 0; is_valid && k < disk->n_times_s; k++) {
+            is_valid = disk->times_s[k] <= TIME_TEXT_MAX_S;
+        }
+    }
+    return is_valid;
+}
+
 bool backup_order_is_valid(const Tccp__VmBackupOrder *order)
 {
     OWN(image_store) struct image_store store = {.url = ""};
@@ -317,5 +334,6 @@ bool backup_order_is_valid(const Tccp__VmBackupOrder *order)
                    order->blobs[i]->size <= INT64_MAX &&
                    protocol_text_good(order->blobs[i]->location, REQUEST_LOCATION_LENGTH_MAX);
     }
-    return is_valid;
+    return is_valid && (order->step != TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE ||
+                        restored_chain_is_valid(order->restored));
 }

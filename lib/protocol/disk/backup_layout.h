@@ -104,6 +104,8 @@ WARN_UNUSED enum status backup_manifest_open(struct view file, struct view key,
 
 /* --- orders --- */
 
+/* Returns true if all its ids, digests, states and times are well-formed. It accepts NULL. */
+bool restored_chain_is_valid(const Tccp__VmBackupChain *chain);
 /* Whether a node may carry it out. A cancellation needs no more than its VM. */
 bool backup_order_is_valid(const Tccp__VmBackupOrder *order);
 
