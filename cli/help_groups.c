@@ -24,7 +24,8 @@ static const struct group roles[] = {
 
 static const struct group subjects[] = {
     {"The VM",
-     {"name", "vcpu", "memory", "label", "vtpm", "watchdog", "firmware", "cpu", "machine"}},
+     {"name", "vcpu", "memory", "label", "carry", "vtpm", "watchdog", "firmware", "cpu",
+      "machine"}},
     {"Its image",
      {"checksum", "format", "key-file", "signed-by", "location", "image", "out", "snapshot",
       "complete", "allow-incomplete", "from", "region", "login-file", "ca", "launched-by"}},

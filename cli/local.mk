@@ -5,6 +5,7 @@ noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/apply/apply_owners.c %D%/apply/apply_owners.h \
 	%D%/apply/apply_plan.c %D%/apply/apply_plan.h \
+	%D%/apply/apply_schedule.c %D%/apply/apply_schedule.h \
 	%D%/apply/apply_step.c %D%/apply/apply_step.h \
 	%D%/apply/apply_survey.c %D%/apply/apply_survey.h \
 	%D%/apply/apply_undo.c %D%/apply/apply_undo.h \
@@ -199,6 +200,7 @@ cli_libcli_a_SOURCES = \
 	%D%/tenant/user.c \
 	%D%/tenant/user_replace_key.c %D%/tenant/user_replace_key.h \
 	%D%/tenant/user_remove.c %D%/tenant/user_remove.h \
+	%D%/vm/carry.c %D%/vm/carry.h \
 	%D%/vm/launch_defaults.c %D%/vm/launch_defaults.h \
 	%D%/vm/launch_image.c %D%/vm/launch_image.h \
 	%D%/vm/policy_options.c %D%/vm/policy_options.h \

@@ -15,6 +15,7 @@ const char *apply_verb_name(enum apply_verb verb)
         [APPLY_GROW_DISK] = "grow-disk",
         [APPLY_START] = "start",
         [APPLY_FIRST_BOOT] = "first boot",
+        [APPLY_SCHEDULE] = "schedule",
     };
 
     return names[verb];
@@ -210,6 +211,10 @@ struct apply_plan apply_plan_make(const struct apply_difference *difference, boo
         }
     } else if (!runs && !difference->wants_stopped) {
         action_add(&plan, APPLY_START, 0);
+    }
+    /* This comes last, because the first backup begins at once. */
+    if (difference->schedule) {
+        action_add(&plan, APPLY_SCHEDULE, 0);
     }
     return plan;
 }

@@ -47,7 +47,7 @@ struct apply_difference {
     bool is_shared; /* Its boot disk is on shared storage, or will be so that its data disks fit. */
     bool awaits_first_boot; /* It is, or will be, launched without a start to get its disks. */
     const char *fixed_key;  /* a key that differs and cannot change, or NULL */
-    bool name, networks, policy, boot_data, size, allow, owners, labels;
+    bool name, networks, policy, boot_data, size, allow, owners, labels, schedule;
     unsigned disk_count;
     struct apply_disk disks[APPLY_DISK_COUNT_MAX];
 };
@@ -65,6 +65,7 @@ enum apply_verb {
     APPLY_GROW_DISK,
     APPLY_START,
     APPLY_FIRST_BOOT, /* The output counts it as a part of the launch. */
+    APPLY_SCHEDULE,
 };
 /* The name in the output, such as "add-disk". */
 const char *apply_verb_name(enum apply_verb verb);
@@ -85,7 +86,7 @@ enum apply_obstacle {
     APPLY_DISK_IS_ELSEWHERE,
 };
 
-enum { APPLY_ACTION_COUNT_MAX = 8 + 2 * APPLY_DISK_COUNT_MAX };
+enum { APPLY_ACTION_COUNT_MAX = 9 + 2 * APPLY_DISK_COUNT_MAX };
 
 struct apply_plan {
     enum apply_obstacle obstacle; /* A plan with an obstacle has no actions. */

@@ -1,6 +1,7 @@
 #include "cli/apply/apply_step.h"
 
 #include "cli/apply/apply_owners.h"
+#include "cli/apply/apply_schedule.h"
 #include "cli/common/vm_command.h"
 
 #include "lib/client/base/files.h"
@@ -171,6 +172,8 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
         return client_vm_allow(session, &target, &wanted->firewall, &result);
     case APPLY_LABEL:
         return owned_labels_set(session, &survey->vm, &survey->file->labels);
+    case APPLY_SCHEDULE:
+        return apply_schedule_set(cli, session, survey);
     case APPLY_ADD_DISK:
         return client_disk_add(session, &target, disk->name, disk->wanted_size, &attachment);
     case APPLY_ATTACH_DISK:

@@ -1,6 +1,7 @@
 #include "cli/apply/apply_survey.h"
 
 #include "cli/apply/apply_owners.h"
+#include "cli/apply/apply_schedule.h"
 
 #include "lib/client/base/files.h"
 #include "lib/client/disk/disk_find.h"
@@ -291,7 +292,6 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
     if (!survey->vm.status) {
         CLI_TRY(shared_vm_refuse(cli, session, file));
     }
-    CLI_TRY(apply_owners_compare(cli, session, file, &survey->vm, &difference->owners));
     difference->labels = file->has_labels && labels_differ(survey);
     for (unsigned i = 0; i < file->disk_count; i++) {
         struct apply_disk *disk = &difference->disks[difference->disk_count++];
@@ -301,7 +301,8 @@ enum exit_code apply_survey_make(const struct cli *cli, struct client_session *s
         CLI_TRY(data_disk_find(session, survey, disk));
     }
     difference->is_shared = is_shared(survey);
-    return EXIT_DONE;
+    CLI_TRY(apply_schedule_compare(session, survey));
+    return apply_owners_compare(cli, session, survey);
 }
 
 struct vm_plan apply_survey_needs(const struct apply_survey *survey, const struct apply_plan *plan)

@@ -16,9 +16,13 @@ struct apply_survey {
     const struct vm_file *file;
     struct owned_vm vm; /* Its status is NULL if the VM does not exist. */
     struct apply_difference difference;
+    bool has_predecessor; /* If the VM does not exist: a deleted one has had its name. */
 
     /* What the file asks for, with the defaults of `vm launch` filled in. */
     struct vm_spec wanted;
+    struct schedule_change schedule; /* without a destination that the VM has already */
+    struct phrase schedule_text;     /* the difference, for people */
+    bool lacks_destination;          /* The backups have stopped, and the file does not help. */
 };
 void apply_survey_free(struct apply_survey *survey);
 DEFINE_OWN_VALUE(apply_survey, apply_survey_free)

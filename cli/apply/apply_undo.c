@@ -16,7 +16,7 @@ void apply_undo_prepare(struct apply_undo *undo, const struct apply_survey *surv
 
     if (digest_is_zero(&undo->vm) && vm->status && has_change &&
         vm->status->forgotten_policy_number == 0 &&
-        plan->actions[plan->count - 1].verb == APPLY_START) {
+        plan->actions[plan->count - 1 - survey->difference.schedule].verb == APPLY_START) {
         *undo = (struct apply_undo){vm->id, vm->settings, vm->status->vcpu_count,
                                     vm->status->memory_size, survey->difference};
     }

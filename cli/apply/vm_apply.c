@@ -9,6 +9,8 @@
  *   VM that its policy terminates during a restart is not started.
  * - A running VM counts as done only when this run has verified its proof.
  */
+#include "cli/apply/apply_owners.h"
+#include "cli/apply/apply_schedule.h"
 #include "cli/apply/apply_step.h"
 #include "cli/apply/apply_undo.h"
 #include "cli/common/output.h"
@@ -32,6 +34,7 @@ enum {
 struct apply_item {
     struct vm_file file;
     struct value *actions; /* those that were done, or with --dry-run those that are planned */
+    struct value *access;  /* the planned changes of owners' roles */
     struct value *row;
     struct apply_undo undo;
     bool awaits_first_boot;
@@ -51,6 +54,7 @@ static void apply_job_free(struct apply_job *job)
     for (size_t i = 0; i < job->count; i++) {
         vm_file_free(&job->items[i].file);
         value_free(job->items[i].actions);
+        value_free(job->items[i].access);
         value_free(job->items[i].row);
     }
     free(job->items);
@@ -73,6 +77,7 @@ static enum exit_code files_read(const struct cli *cli, struct apply_job *job)
         char error[CONFIG_ERROR_SIZE];
 
         item->actions = value_list();
+        item->access = value_list();
         item->row = value_object();
         CLI_TRY(file_load(&cli->client, path, VM_FILE_SIZE_MAX, &text));
         if (vm_file_parse(path, bytes_view(&text), &item->file, error) != STATUS_OK) {
@@ -202,6 +207,7 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
     value_set_string(item->row, "detail", vm && *vm->detail ? vm->detail : NULL);
     value_set_bool(item->row, "held", is_held);
     value_set(item->row, "actions", TAKE(item->actions));
+    value_set(item->row, "access", TAKE(item->access));
     if (is_held) {
         job->has_held = true;
         (void)report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, vm->name).text,
@@ -235,7 +241,17 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
             "below command level %d, %s gets its data disks only after its first boot has begun",
             STOPPED_LAUNCH_LEVEL, item->file.name);
     }
+    if (!survey.vm.status && survey.has_predecessor &&
+        !(item->file.has_labels && item->file.has_owners && item->file.has_schedule)) {
+        client_alert(&cli->client, "setting-not-carried",
+                     "%s replaces a deleted VM, but gets only the labels, owners and scheduled "
+                     "backups that its file has; `tccpctl vm label`, `vm owner add` and `vm backup "
+                     "schedule` set others",
+                     item->file.name);
+    }
+    CLI_TRY(apply_schedule_announce(cli, session, &survey));
     if (plan.count > 0) {
+        CLI_TRY(apply_owners_announce(cli, session, &survey, item->access));
         job->plans[job->plan_count++] = apply_survey_needs(&survey, &plan);
     }
     if (option_is_set(cli, "dry-run")) {
@@ -424,6 +440,8 @@ static enum exit_code vm_apply(struct cli *cli)
 OPTIONS(apply_options) = {
     {"dry-run", 0, NULL, "show the plan, and change nothing"},
     {"restart", 0, NULL, "stop and start a VM if a change needs that"},
+    {"readmit", 0, "KEY-ID",
+     "let a file give a role back to this key, which was removed, demoted or replaced; repeatable"},
     {"grace", 0, "DURATION", "how long a guest has to shut down, as for `vm stop`"},
     {"allow-ordinary-hosts", 0, NULL, "act as if every file had allow-ordinary-hosts = true"},
     OPTIONS_END,
@@ -431,8 +449,8 @@ OPTIONS(apply_options) = {
 
 const struct cli_command vm_apply_commands[] = {
     {"vm", "apply", "FILE...", 1, ARGUMENT_COUNT_MAX, "launch or change VMs to match their files",
-     "Each file describes one VM. Its keys are the options of `vm launch`, and image, disk, owner, "
-     "state "
+     "Each file describes one VM. Its keys are the options of `vm launch`, those of `vm backup "
+     "schedule` with the prefix backup-, and image, disk, owner, state "
      "(running or stopped) and former-name. Paths are relative to the file:\n"
      "  name = \"web\"\n"
      "  image = \"images/debian\"\n"
@@ -440,13 +458,15 @@ const struct cli_command vm_apply_commands[] = {
      "  disk = {\"data=10G\"}\n"
      "  owner = {\"bob.key.pub=admin\", \"ci.key.pub=power\"}\n"
      "  may-migrate = true\n"
+     "  backup-every = \"1d\"\n"
      "The command plans all files first, and checks them against the quota and the nodes. It then "
      "changes one VM at a time, and waits for each "
      "action. It undoes a change after which a VM does not start. If it is interrupted, run it "
      "again. With -o json, the key \"changed\" says whether "
      "there was anything to do.\n"
      "The key owner lists all owners but the first. Other administrators apply the file with "
-     "--owner.\n"
+     "--owner. The plan names who gains or loses access. A file that would give a lost role back "
+     "is refused, even with --yes.\n"
      "It never deletes or replaces a VM or a disk. If a VM's policy has paused or stopped the VM, "
      "the command leaves it alone, and exits with status 3.\n"
      "Example:\n"

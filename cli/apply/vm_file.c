@@ -1,5 +1,6 @@
 #include "cli/apply/vm_file.h"
 
+#include "cli/backup/schedule.h"
 #include "cli/vm/policy_options.h"
 #include "cli/vm/vm_launch.h"
 
@@ -20,7 +21,14 @@ static const struct config_key own_keys[] = {
     {.name = "owner", .type = CONFIG_STRINGS},
     {.name = "label", .type = CONFIG_STRINGS},
 };
+#define SCHEDULE_PREFIX "backup-"
 enum { FILE_KEY_COUNT_MAX = ARRAY_SIZE(own_keys) + OPTION_COUNT_MAX };
+
+struct file_keys {
+    size_t count;
+    struct config_key at[FILE_KEY_COUNT_MAX];
+    char names[FILE_KEY_COUNT_MAX][32]; /* of those with a prefix */
+};
 
 /* These options describe one run of `vm launch`, and not the VM. */
 static const char *const run_options[] = {"again", "dry-run", NULL};
@@ -44,6 +52,7 @@ void vm_file_free(struct vm_file *file)
         free(file->owners[i].path);
         public_key_free(file->owners[i].key);
     }
+    backup_destination_free(&file->destination);
     launch_input_free(&file->input);
     launch_source_free(&file->source);
     free(file->image);
@@ -72,18 +81,18 @@ static bool key_is_list(const char *key)
     return policy_key_is_list(key) || strcmp(key, "leave-out") == 0;
 }
 
-static size_t keys_make(bool is_template, struct config_key ret_keys[FILE_KEY_COUNT_MAX])
+static void keys_make(bool is_template, struct file_keys *ret_keys)
 {
     size_t count = ARRAY_SIZE(own_keys);
 
-    memcpy(ret_keys, own_keys, sizeof own_keys);
+    memcpy(ret_keys->at, own_keys, sizeof own_keys);
     for (const struct option_spec *spec = vm_launch_options; spec->name; spec++) {
         const bool is_list = key_is_list(spec->name);
 
         if (!is_among(spec->name, run_options) && !is_among(spec->name, unsealed_options) &&
             strcmp(spec->name, "label") != 0) {
             ASSERT(count < FILE_KEY_COUNT_MAX);
-            ret_keys[count++] = (struct config_key){
+            ret_keys->at[count++] = (struct config_key){
                 .name = spec->name,
                 .type = is_list          ? CONFIG_STRINGS
                         : spec->argument ? CONFIG_STRING
@@ -94,7 +103,28 @@ static size_t keys_make(bool is_template, struct config_key ret_keys[FILE_KEY_CO
             };
         }
     }
-    return count;
+    for (const struct option_spec *spec = schedule_options; spec->name && !is_template; spec++) {
+        char *name = ret_keys->names[count];
+
+        ASSERT(count < FILE_KEY_COUNT_MAX);
+        (void)snprintf(name, sizeof ret_keys->names[0], SCHEDULE_PREFIX "%s", spec->name);
+        ret_keys->at[count++] =
+            (struct config_key){.name = name, .type = spec->argument ? CONFIG_STRING : CONFIG_FLAG};
+    }
+    ret_keys->count = count;
+}
+
+struct phrase vm_file_key_at(size_t index)
+{
+    struct file_keys keys;
+
+    keys_make(false, &keys);
+    return phrase_of("%s", index < keys.count ? keys.at[index].name : "");
+}
+
+static bool is_schedule_key(const char *key)
+{
+    return view_begins_with(view_string(key), SCHEDULE_PREFIX);
 }
 
 static enum status value_copy(const struct vm_file_reader *reader, const char *key,
@@ -122,12 +152,19 @@ static enum status value_copy(const struct vm_file_reader *reader, const char *k
 static enum status option_append(const struct vm_file_reader *reader, const char *key,
                                  const char *value)
 {
-    const struct option_spec *spec = vm_launch_options;
+    const bool is_schedule = is_schedule_key(key);
+    const char *name = is_schedule ? key + strlen(SCHEDULE_PREFIX) : key;
+    const struct option_spec *spec = is_schedule ? schedule_options : vm_launch_options;
     struct vm_file *file = reader->file;
 
-    while (strcmp(spec->name, key) != 0) {
+    while (strcmp(spec->name, name) != 0) {
         spec++;
     }
+    if (is_schedule && config_flag(reader->config, "ephemeral")) {
+        return config_error(reader->config, key, reader->error,
+                            "backups need a persistent boot disk");
+    }
+    file->has_schedule |= is_schedule;
     if (file->option_count == ARRAY_SIZE(file->options)) {
         return config_error(reader->config, key, reader->error, "the file has more than %d values",
                             OPTION_COUNT_MAX);
@@ -152,7 +189,7 @@ static enum status flag_read(const struct vm_file_reader *reader, const char *ke
         return option_append(reader, "no-restart", NULL);
     }
     return config_has(reader->config, "policy") && strcmp(key, "allow-ordinary-hosts") != 0 &&
-                   strcmp(key, "needs-strict") != 0
+                   strcmp(key, "needs-strict") != 0 && !is_schedule_key(key)
                ? config_error(reader->config, key, reader->error,
                               "false cannot override a policy file: remove this line")
                : STATUS_OK;
@@ -334,8 +371,7 @@ static enum status template_key_check(const struct vm_file_reader *reader,
 static enum status file_parse(const char *path, struct view text, bool is_template,
                               struct vm_file *ret_file, char *ret_error)
 {
-    struct config_key keys[FILE_KEY_COUNT_MAX];
-    const size_t key_count = keys_make(is_template, keys);
+    struct file_keys keys;
     OWN(config_file) struct config_file *config = NULL;
     OWN(vm_file) struct vm_file file = {.name = ""};
     struct vm_file_reader reader = {.path = path, .file = &file, .error = ret_error};
@@ -345,16 +381,17 @@ static enum status file_parse(const char *path, struct view text, bool is_templa
                        VM_FILE_SIZE_MAX);
         return STATUS_TOO_LARGE;
     }
-    TRY(config_file_parse(path, text, keys, key_count, &config, ret_error));
+    keys_make(is_template, &keys);
+    TRY(config_file_parse(path, text, keys.at, keys.count, &config, ret_error));
     reader.config = config;
-    for (size_t i = 0; is_template && i < key_count; i++) {
-        TRY(template_key_check(&reader, &keys[i]));
+    for (size_t i = 0; is_template && i < keys.count; i++) {
+        TRY(template_key_check(&reader, &keys.at[i]));
     }
     TRY(is_template ? option_append(&reader, "name", "unnamed") : STATUS_OK);
     TRY(own_keys_read(&reader));
     TRY(labels_read(&reader));
-    for (size_t i = ARRAY_SIZE(own_keys); i < key_count; i++) {
-        TRY(key_read(&reader, &keys[i]));
+    for (size_t i = ARRAY_SIZE(own_keys); i < keys.count; i++) {
+        TRY(key_read(&reader, &keys.at[i]));
     }
     *ret_file = TAKE(file);
     return STATUS_OK;
@@ -387,6 +424,24 @@ static enum exit_code owners_load(const struct cli *cli, struct vm_file *file)
     return EXIT_DONE;
 }
 
+static enum exit_code schedule_resolve(const struct cli *cli, struct vm_file *file)
+{
+    struct cli given = *cli;
+
+    given.option_count = file->option_count;
+    memcpy(given.options, file->options, sizeof given.options);
+    CLI_TRY(schedule_change_read(&given, &file->bucket, &file->schedule));
+    if (!file->schedule.bucket) {
+        return EXIT_DONE;
+    }
+    if (!file->bucket.login_file) {
+        return report_usage(cli, "backup-to needs backup-login-file");
+    }
+    CLI_TRY(backup_destination_load(&cli->client, &file->bucket, &file->destination));
+    file->bucket.loaded = &file->destination;
+    return EXIT_DONE;
+}
+
 enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file)
 {
     const struct spec_text given = {cli, file->option_count, file->options};
@@ -398,6 +453,7 @@ enum exit_code vm_file_resolve(const struct cli *cli, struct vm_file *file)
         }
     }
     CLI_TRY(owners_load(cli, file));
+    CLI_TRY(schedule_resolve(cli, file));
     CLI_TRY(image_folder_load(&cli->client, file->image, &file->source.image));
     file->source.key_file = spec_text_value(&given, "key-file");
     file->source.spec = vm_spec_of_image(&file->source.image.manifest);

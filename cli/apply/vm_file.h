@@ -1,14 +1,15 @@
 /*
  * The file that describes one VM to `vm apply` (docs/guide/apply.md). Its keys are the options of
- * `vm launch`, and image, disk, owner, state and former-name. vm_file_parse() is pure, and checks
- * the syntax. vm_file_resolve() then reads the values, and the files that they name, into a
- * specification.
+ * `vm launch`, those of `vm backup schedule` with a prefix, and image, disk, owner, state and
+ * former-name. vm_file_parse() is pure, and checks the syntax. vm_file_resolve() then reads the
+ * values, and the files that they name, into a specification.
  */
 #ifndef TCCP_CLI_VM_FILE_H
 #define TCCP_CLI_VM_FILE_H
 
 #include "cli/vm/spec_reader.h"
 
+#include "lib/client/backup/backup_schedule.h"
 #include "lib/daemon/config_file.h"
 #include "lib/owners/owner_table.h"
 #include "lib/protocol/image/image_manifest.h"
@@ -34,6 +35,7 @@ struct vm_file {
     } owners[OWNER_COUNT_MAX];
     bool has_labels; /* Without the key, the VM keeps the labels that it has. */
     struct vm_labels labels;
+    bool has_schedule; /* Without a key backup-..., the VM keeps its schedule. */
     size_t option_count;
     struct given_option options[OPTION_COUNT_MAX];
     char *values[OPTION_COUNT_MAX]; /* what the options point to */
@@ -41,9 +43,15 @@ struct vm_file {
     /* Set by vm_file_resolve(). The source lacks its key, which only a launch needs. */
     struct launch_source source;
     struct launch_input input;
+    struct schedule_change schedule; /* It points to `bucket`, and that to `destination`. */
+    struct bucket_options bucket;
+    struct backup_destination destination;
 };
 void vm_file_free(struct vm_file *file);
 DEFINE_OWN_VALUE(vm_file, vm_file_free)
+
+/* The name of the key with this index, or an empty text after the last one. */
+struct phrase vm_file_key_at(size_t index);
 
 /* Relative paths in the text are resolved against the directory of `path`. After a failure,
  * ret_error (CONFIG_ERROR_SIZE) holds one line that starts with `path`. */

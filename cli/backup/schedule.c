@@ -11,8 +11,9 @@
 enum exit_code bucket_read(const struct cli *cli, const char *name,
                            struct bucket_options *ret_bucket)
 {
-    *ret_bucket = (struct bucket_options){option_value(cli, name), option_value(cli, "region"),
-                                          option_value(cli, "login-file"), option_value(cli, "ca")};
+    *ret_bucket =
+        (struct bucket_options){option_value(cli, name), option_value(cli, "region"),
+                                option_value(cli, "login-file"), option_value(cli, "ca"), NULL};
     if (ret_bucket->url && !*ret_bucket->url) {
         return report_usage(cli, "--%s is empty: is a shell variable unset?", name);
     }

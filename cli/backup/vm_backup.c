@@ -151,7 +151,6 @@ static enum exit_code vm_copy(struct cli *cli)
          "%s is the image of %s, so keep it; if the launch fails, `tccpctl vm import` can continue "
          "from it, if you repeat the VM's options",
          out, name);
-    note(cli, "%s gets neither the other owners nor the labels of %s", name, argument_at(cli, 0));
     session_restart_timeout(command.session);
     return vm_launch_backup(cli, command.session, out, name);
 }
@@ -274,8 +273,9 @@ const struct cli_command vm_backup_commands[] = {
      "This command works like `vm launch`, but the new VM inherits the policy, networks and "
      "firewall rules of the exported VM. The options --policy, --network and --allow replace "
      "them, and the other policy options modify the inherited policy.\n"
-     "The new VM has its own key, addresses and SSH host key. It inherits neither the user "
-     "data nor the other owners. It gets new data disks with the names and contents of those in "
+     "The new VM has its own key, addresses and SSH host key. It does not inherit the user "
+     "data, and --carry decides about labels, other owners and scheduled backups. It gets new data "
+     "disks with the names and contents of those in "
      "the backup.\n"
      "Unless you are the exported VM's first owner, name the backup's signer with --signed-by.\n"
      "DIR becomes the VM's image and is uploaded to the image store. If there is no image "

@@ -335,7 +335,9 @@ static enum exit_code field_read(const struct spec_text *given, const struct lau
     case VM_FIELD_DISKS:
         return disks_leave_out(given, &source->spec, spec);
     case VM_FIELD_DIGEST:
-    case VM_FIELD_LABELS: /* A file may list none, so options and files have their own readers. */
+    case VM_FIELD_LABELS: /* Options and files have their own readers for the extras. */
+    case VM_FIELD_OWNERS:
+    case VM_FIELD_SCHEDULE:
         break;
     }
     return EXIT_DONE;

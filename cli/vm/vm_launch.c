@@ -3,6 +3,7 @@
 #include "cli/common/label_options.h"
 #include "cli/common/output.h"
 #include "cli/image/image.h"
+#include "cli/vm/carry.h"
 #include "cli/vm/launch_defaults.h"
 #include "cli/vm/launch_image.h"
 #include "cli/vm/policy_options.h"
@@ -12,6 +13,7 @@
 
 #include "lib/client/launch/launch.h"
 #include "lib/client/vm/owned_labels.h"
+#include "lib/client/vm/unfinished_launch.h"
 #include "lib/client/vm/vm_protection.h"
 
 #include <stdio.h>
@@ -69,27 +71,60 @@ static enum exit_code places_show(const struct cli *cli, const Tccp__LaunchPlace
     return exit_code == EXIT_DONE && places->node_count == 0 ? EXIT_FAILED : exit_code;
 }
 
-/* Labels are signed for the VM's id, and follow its launch in a request of their own. A VM that has
- * had labels since an earlier attempt keeps those. */
-static enum exit_code launched_label(const struct cli *cli, struct client_session *session,
-                                     const struct launch_job *launch)
+static bool has_extras(const struct vm_spec *spec)
 {
-    OWN(owned_vm) struct owned_vm vm = {0};
-    enum exit_code exit_code;
+    return spec->labels.count > 0 || spec->owner_count > 0 || spec->schedule.plan.interval_s > 0;
+}
 
-    if (launch->spec.labels.count == 0) {
-        return EXIT_DONE;
+/* The command that gives the VM its extras if this one is killed after the launch. */
+static struct phrase repair_command(const struct launch_job *launch, const struct carry *carry)
+{
+    const char *key_file = launch->source->key_file, *words = "";
+
+    if (carry) {
+        words = *carry->words.text ? carry->words.text : "none";
     }
-    exit_code = vm_owner_open(session, hex_digest(&launch->record.vm).text, &vm);
-    if (exit_code == EXIT_DONE && vm.status->signed_labels.len == 0) {
-        exit_code = owned_labels_set(session, &vm, &launch->spec.labels);
+    return phrase_of("tccpctl vm %s %s --name %s --again%s%s%s%s", carry ? "import" : "launch",
+                     launch->source->image.path, launch->spec.settings.name,
+                     *words ? " --carry " : "", words, key_file ? " --key-file " : "",
+                     key_file ?: "");
+}
+
+static enum exit_code launch_finish(const struct cli *cli, struct client_session *session,
+                                    const struct launch_job *launch)
+{
+    const struct vm_spec *spec = &launch->spec;
+    const enum exit_code exit_code = vm_extras_apply(session, &launch->record.vm, spec);
+    /* A copy by a script for release 0.4 must not fail over a schedule that it never asked for. */
+    const bool is_optional =
+        spec->labels.count == 0 && !option_is_set(cli, "carry") && !setting_has_join_defaults(cli);
+
+    if (exit_code != EXIT_DONE && !is_optional) {
+        return exit_code;
     }
-    if (exit_code != EXIT_DONE) {
-        client_alert(&cli->client, "labels-not-set",
-                     "%s was launched without its labels: set them with `tccpctl vm label`",
-                     launch->record.name);
+    unfinished_launch_forget(&cli->client, &launch->record.vm);
+    return EXIT_DONE;
+}
+
+/* An earlier attempt may have launched the VM without giving it its extras. */
+static enum exit_code repeat_prepare(const struct cli *cli, struct client_session *session,
+                                     const struct launch_job *launch, bool *ret_is_done)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLI_TRY(vms_ask_about(session, hex_digest(&launch->record.vm).text, true, &response));
+    if (response->vms->n_vms == 1 && response->vms->vms[0]->request.len > 0) {
+        *ret_is_done = unfinished_launch_exists(&cli->client, &launch->record.vm);
+        return launch_finish(cli, session, launch);
     }
-    return exit_code;
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if ((field->lost_on & VM_PATH_AGAIN) && !vm_field_is_set(field, &launch->spec)) {
+            client_alert(&cli->client, "setting-not-carried",
+                         "--again repeats only the launch: if %s had %s, set them again",
+                         launch->record.name, field->loss);
+        }
+    }
+    return EXIT_DONE;
 }
 
 /* For people, a context from `join` shows the result and the next step instead of the proof. */
@@ -115,35 +150,40 @@ static enum exit_code request_read(const struct spec_text *given,
     return label_options_read(given->cli, &input->request.spec.labels);
 }
 
-/* `session` may be NULL, so that a mistake in the request shows before a passphrase is asked. */
+/* `session` may be NULL, so that a mistake in the request shows before a passphrase is asked.
+ * `carry` is NULL unless the source is a backup. */
 static enum exit_code launch_run(const struct cli *cli, struct client_session *session,
                                  const struct launch_source *source,
-                                 const struct vm_launch_request *request)
+                                 const struct vm_launch_request *request, struct carry *carry)
 {
     OWN(client_session) struct client_session *own_session = NULL;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(launch_job)
     struct launch_job launch = {.client = &cli->client, .source = source, .request = request};
     struct verified_proof proof;
-    enum exit_code exit_code;
+    bool is_repaired = false;
 
     CLI_TRY(launch_job_prepare(&launch));
     if (!session) {
         CLI_TRY(cli_session_open(cli, false, &own_session));
         session = own_session;
     }
-    CLI_TRY(launch.spec.labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
+    CLI_TRY(carry ? carry_choose(cli, session, carry, &launch) : EXIT_DONE);
+    if (has_extras(&launch.spec)) {
+        CLI_TRY(launch.spec.labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
+        launch.repair_command = repair_command(&launch, carry);
+    }
     if (option_is_set(cli, "dry-run")) {
         CLI_TRY(launch_try(session, &launch, &response));
         return places_show(cli, response->launch_places);
     }
-    exit_code = launch_perform(session, &launch);
-    /* The attempt that got no answer has launched the VM, but has not labelled it. */
-    if (request->is_repeat && session_refusal(session) == REFUSAL_ALREADY_EXISTS) {
-        (void)launched_label(cli, session, &launch);
+    CLI_TRY(request->is_repeat ? repeat_prepare(cli, session, &launch, &is_repaired) : EXIT_DONE);
+    if (is_repaired) {
+        note(cli, "the launch of %s is finished", launch.record.name);
+        return EXIT_DONE;
     }
-    CLI_TRY(exit_code);
-    CLI_TRY(launched_label(cli, session, &launch));
+    CLI_TRY(launch_perform(session, &launch));
+    CLI_TRY(launch_finish(cli, session, &launch));
     if (!setting_waits(cli)) {
         return launched_show(cli, &launch);
     }
@@ -175,7 +215,7 @@ enum exit_code vm_launch_run(struct cli *cli)
     if (image.source.is_pending) {
         CLI_TRY(launch_image_seal(cli, session, &image, &input.request));
     }
-    return launch_run(cli, session, &image.source, &input.request);
+    return launch_run(cli, session, &image.source, &input.request, NULL);
 }
 
 /* A backup does not say which of these its VM had, and the importer may not have seen the export.
@@ -203,6 +243,9 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
     struct launch_source source = {.key_file = option_value(cli, "key-file"), .is_backup = true};
     const struct spec_text given = spec_text_of_options(cli);
     OWN(launch_input) struct launch_input input = {0};
+    OWN(carry)
+    struct carry carry = {.is_import = !copy_name,
+                          .is_copy = command_is(cli->command, "vm", "copy")};
 
     CLI_TRY(launch_source_open(&cli->client, directory, &source));
     if (!copy_name && !option_is_set(cli, "again")) {
@@ -211,7 +254,7 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
     (void)snprintf(source.spec.settings.name, sizeof source.spec.settings.name, "%s",
                    copy_name ?: "");
     CLI_TRY(request_read(&given, &source, &input));
-    return launch_run(cli, session, &source, &input.request);
+    return launch_run(cli, session, &source, &input.request, &carry);
 }
 
 enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *session,
@@ -232,6 +275,7 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
         .client = &cli->client, .source = &source, .request = &input.request};
     struct vm_labels labels;
 
+    CLI_TRY(carry_option_read(cli, &(uint32_t){0}));
     CLI_TRY(label_options_read(cli, &labels));
     CLI_TRY(labels.count > 0 ? owned_labels_require_level(session) : EXIT_DONE);
     (void)snprintf(source.spec.settings.name, sizeof source.spec.settings.name, "%s", copy_name);
@@ -283,6 +327,11 @@ static const struct option_spec restore_options[] = {
     {"key-file", 0, "FILE", "write the key of that directory to this file (default: vm.key in it)"},
 };
 
+static const struct option_spec carry_option = {
+    "carry", 0, "LIST",
+    "which of labels,owners,schedule the new VM gets from its source, or none (default: the "
+    "schedule for `vm copy`; in a context from `join`, all but the owners of a VM that is gone)"};
+
 enum { ROW_OPTION_COUNT_MAX = 2 * VM_FIELD_COUNT_MAX };
 #define ROOM_WITH(own) (ROW_OPTION_COUNT_MAX + ARRAY_SIZE(shared_options) + ARRAY_SIZE(own) + 1)
 struct option_spec vm_launch_options[ROOM_WITH(run_options) + ARRAY_SIZE(image_options)],
@@ -301,6 +350,9 @@ static struct option_spec *options_derive(struct option_spec *next, unsigned pat
         if (field->off_key && path) {
             *next++ = (struct option_spec){field->off_key, 0, NULL, field->off_help};
         }
+    }
+    if (path) {
+        *next++ = carry_option;
     }
     return mempcpy(next, shared_options, sizeof shared_options);
 }

@@ -86,9 +86,11 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/owner_draft.c %D%/vm/owner_draft.h \
 	%D%/vm/owner_memory.c %D%/vm/owner_memory.h \
 	%D%/vm/policy_memory.c %D%/vm/policy_memory.h \
+	%D%/vm/unfinished_launch.c %D%/vm/unfinished_launch.h \
 	%D%/vm/usage_rates.c %D%/vm/usage_rates.h \
 	%D%/vm/vm_change.c %D%/vm/vm_change.h \
 	%D%/vm/vm_disk_text.c %D%/vm/vm_disk_text.h \
+	%D%/vm/vm_extras.c %D%/vm/vm_extras.h \
 	%D%/vm/vm_find.c %D%/vm/vm_find.h \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_health.c %D%/vm/vm_health.h \

@@ -100,6 +100,18 @@ static void field_draw(const struct vm_field *field, struct vm_spec *spec)
         assert_ok(vm_labels_put(&spec->labels, &(struct vm_label){"env", "a=b"}, NULL));
         assert_ok(vm_labels_put(&spec->labels, &(struct vm_label){"bare", ""}, NULL));
         break;
+    case VM_FIELD_OWNERS:
+        spec->owners[spec->owner_count++] = (struct vm_spec_owner){
+            fixture_digest("owner", draw(1000)), .role = draw(2) ? OWNER_VIEWER : OWNER_POWER};
+        break;
+    case VM_FIELD_SCHEDULE:
+        spec->schedule.plan = (struct backup_plan){.interval_s = 3600 * (1 + draw(48)),
+                                                   .offset_s = draw(3600),
+                                                   .keep = 1 + draw(20),
+                                                   .full_every = 1 + draw(20),
+                                                   .keep_periods = {0}};
+        spec->schedule.has_bucket = true;
+        break;
     }
 }
 
@@ -114,7 +126,8 @@ static void spec_draw(struct vm_spec *spec)
             field_draw(field, spec);
         }
     }
-    if (spec->disk_count > 0 || (spec->machine.options & MACHINE_VTPM)) {
+    if (spec->disk_count > 0 || (spec->machine.options & MACHINE_VTPM) ||
+        spec->schedule.has_bucket) {
         spec->is_ephemeral = false;
     }
 }
@@ -234,6 +247,49 @@ static void labels_send(const struct vm_labels *labels)
         "none");
 }
 
+static void owner_send(const struct vm_spec_owner *owner)
+{
+    const struct vm_fixture *vm = world.vm;
+    const struct owner_list initial = owner_list_of_launch(&vm->vm, trial.parsed.guest);
+    struct owner_step step = {.perimeter_id = registry_perimeter(world.core.registry)->id,
+                              .previous = &initial,
+                              .table = initial.table,
+                              .keys = {initial.keys[0], initial.keys[1]},
+                              .secret = VIEW_OF_ARRAY(vm->key),
+                              .signer = vm->cust_sign};
+    Tccp__OwnersSet message = TCCP__OWNERS_SET__INIT;
+    OWN(bytes) struct bytes list = {0};
+
+    step.table.number = 1;
+    memset(step.entropy, 1, sizeof step.entropy);
+    assert_true(owner_table_set(&step.table, &owner->key_id, owner->role));
+    step.table.owners[step.table.count - 1].since = 1;
+    assert_ok(owner_list_make(&step, &list));
+    message.list = protobuf_data(bytes_view(&list));
+    assert_string_equal(
+        ask(vm->customer, admin_owners_set, &(Tccp__AdminRequest){.owners_set = &message}), "none");
+}
+
+static void schedule_send(const struct backup_plan *plan)
+{
+    Tccp__VmBackupSchedule message = TCCP__VM_BACKUP_SCHEDULE__INIT;
+    Tccp__VmBackupPlan sent = TCCP__VM_BACKUP_PLAN__INIT;
+
+    sent.interval_s = plan->interval_s;
+    sent.offset_s = plan->offset_s;
+    sent.keep = plan->keep;
+    sent.full_every = plan->full_every;
+    sent.keep_daily = plan->keep_periods[BACKUP_DAILY];
+    sent.keep_weekly = plan->keep_periods[BACKUP_WEEKLY];
+    sent.keep_monthly = plan->keep_periods[BACKUP_MONTHLY];
+    sent.place = sent.destination = message.vm = protobuf_data(digest_view(&world.vm->vm));
+    message.plan = &sent;
+    message.sets_periods = true;
+    assert_string_equal(ask(world.vm->customer, admin_vm_backup_schedule,
+                            &(Tccp__AdminRequest){.vm_backup_schedule = &message}),
+                        "none");
+}
+
 /* Sends the trial's request with what `spec` puts beside it. Returns the name of the refusal. */
 static const char *launch(const struct vm_spec *spec)
 {
@@ -260,9 +316,17 @@ static const char *launch(const struct vm_spec *spec)
     message.node = protobuf_string("node-0");
     vm_spec_to_launch(spec, &message);
     verdict = ask(vm->customer, admin_vm_launch, &(Tccp__AdminRequest){.vm_launch = &message});
-    if (strcmp(verdict, "none") == 0 && spec->labels.count > 0 &&
-        registry_level(world.core.registry) >= LEVEL_VM_LABELS) {
+    if (strcmp(verdict, "none") != 0 || registry_level(world.core.registry) < LEVEL_LATEST) {
+        return verdict;
+    }
+    if (spec->labels.count > 0) {
         labels_send(&spec->labels);
+    }
+    if (spec->owner_count > 0) {
+        owner_send(&spec->owners[0]);
+    }
+    if (spec->schedule.has_bucket) {
+        schedule_send(&spec->schedule.plan);
     }
     return verdict;
 }
@@ -301,6 +365,24 @@ static void for_each_seed(void (*check)(void))
 
 /* --- what has become of it --- */
 
+static void extras_observe(const Tccp__VmStatus *status, struct vm_spec *spec)
+{
+    const struct vm_backups *backups = &fixture_vm(&world.core, VM)->backups;
+    struct signed_labels document;
+    struct owner_table table;
+
+    assert_ok(signed_labels_parse(protobuf_view(status->signed_labels), &document, NULL));
+    spec->labels = document.labels;
+    if (owner_table_parse(protobuf_view(status->owner_table), &table) == STATUS_OK) {
+        const struct owner_entry *added = &table.owners[table.count - 1];
+
+        spec->owners[spec->owner_count++] =
+            (struct vm_spec_owner){added->key_id, .role = added->role};
+    }
+    spec->schedule.plan = backups->plan;
+    spec->schedule.has_bucket = backups->destination.size > 0;
+}
+
 /* What the VM's owner reads back from the coordinator. */
 static struct vm_spec spec_observe(void)
 {
@@ -323,6 +405,7 @@ static struct vm_spec spec_observe(void)
     assert_ok(boot_data_open(VIEW_OF_ARRAY(world.vm->key), &world.vm->vm,
                              bytes_view(&trial.parsed.guest->boot_data), &trial.boot_data,
                              &spec.boot));
+    extras_observe(status, &spec);
     return spec;
 }
 
@@ -341,8 +424,9 @@ static void assert_as_the_table_says(enum vm_path path, struct vm_spec result)
     wanted.boot.host_name = vm_spec_host_name(&wanted, host_name);
     for (const struct vm_field *field = vm_fields; field->key; field++) {
         const bool is_lost = field->lost_on & path;
-        const bool must_tell =
-            is_lost && vm_field_is_set(field, &trial.spec) && field->type != VM_FIELD_NAME;
+        const bool must_tell = is_lost && vm_field_is_set(field, &trial.spec) &&
+                               field->type != VM_FIELD_NAME &&
+                               field->offset != offsetof(struct vm_spec, second_key);
 
         if (is_lost ? vm_field_is_set(field, &result) : !vm_field_equal(field, &wanted, &result)) {
             fail_msg("seed %" PRIu64 ": the table is wrong about %s", trial.seed, field->key);
@@ -524,7 +608,7 @@ static void check_backup(void)
     static const uint8_t nonce[AEAD_NONCE_SIZE];
     const struct view key = VIEW_OF_ARRAY(world.vm->key);
     struct image_manifest image = world.vm->manifest;
-    OWN(bytes) struct bytes manifest = {0}, box = {0};
+    OWN(bytes) struct bytes manifest = {0}, box = {0}, extras = {0};
     struct vm_spec exported, imported;
 
     assert_string_equal(launch(&trial.spec), "none");
@@ -541,6 +625,8 @@ static void check_backup(void)
     assert_ok(image_manifest_parse(bytes_view(&manifest), &image, NULL));
     imported = with_size(vm_spec_of_image(&image), &image);
     assert_ok(backup_spec_open(bytes_view(&box), key, &world.vm->image, &imported));
+    assert_ok(vm_spec_extras_build(&exported, &extras));
+    assert_ok(vm_spec_extras_parse(bytes_view(&extras), &imported));
     /* The disk's own file carries its size, which the system tests of backups check. */
     imported.disk_size = exported.disk_size;
     assert_as_the_table_says(VM_PATH_IMPORT, imported);

@@ -184,7 +184,7 @@ TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.
 TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats
 # Scheduled incremental backups.
-TESTS += %D%/backups/scheduled.bats
+TESTS += %D%/backups/extras.bats %D%/backups/scheduled.bats
 LONG_TESTS += %D%/backups/scheduled_faults.bats %D%/backups/rgw.bats
 LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.

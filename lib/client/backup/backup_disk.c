@@ -592,6 +592,7 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
         client_check(client, "seal the VM's settings",
                      backup_spec_seal(spec, secret_view(&work->key), &work->image, nonce, &box)));
     CLIENT_TRY(image_work_store(client, work, IMAGE_SETTINGS_FILE, bytes_view(&box)));
+    CLIENT_TRY(backup_extras_store(client, work, spec));
     CLIENT_TRY(description_store(client, vm, spec, bytes_view(&box), work));
     return image_work_end(client, work);
 }

@@ -2,6 +2,7 @@
 #include "lib/client/backup/backup_disk.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_protection.h"
+#include "lib/client/vm/vm_extras.h"
 #include "lib/client/vm/vm_profile.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
@@ -40,6 +41,7 @@ static enum exit_code spec_read(struct backup_export *backup)
         status = owned_vm_open_boot_data(vm, &backup->boot_data, &spec->boot);
     }
     CLIENT_TRY(client_check_either(client, "read the VM's settings", status, &refusal));
+    CLIENT_TRY(vm_extras_read(backup->session, vm, spec, NULL));
     /* Members of earlier releases report the policy only with the files. Until then, a copy's
      * launch is checked against a lenient one. */
     if (!vm->has_policy) {

@@ -36,6 +36,11 @@ enum exit_code backup_destination_load(const struct client_context *client,
 {
     struct image_store *store = &destination->store;
 
+    if (options->loaded) {
+        *store = options->loaded->store;
+        return client_check(client, "open the bucket",
+                            bytes_copy(bytes_view(&options->loaded->ca), &destination->ca));
+    }
     if (!image_store_set_url(store, view_string(options->url))) {
         /* The URL is not repeated, because it may hold a password. */
         return client_fail_usage(client, "name a bucket as https://HOST/BUCKET/PREFIX or "

@@ -11,6 +11,7 @@
 /* An owner's bucket, as the user names it. All but `url` may be NULL. */
 struct bucket_options {
     const char *url, *region, *login_file, *ca_file;
+    const struct backup_destination *loaded; /* If it is set, the others do not count. */
 };
 /* *destination is zeroes, and has to be freed in either case. */
 enum exit_code backup_destination_load(const struct client_context *client,

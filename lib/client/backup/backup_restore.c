@@ -45,6 +45,10 @@ static enum status spec_read(const struct owned_vm *vm, const Tccp__VmBackupMani
     status.disk_size = manifest->disks[0]->size;
     TRY(vm_spec_of_status(&vm->request, &settings, &status, ret_spec, ret_refusal));
     (void)message_read_optional_digest(manifest->kernel_profile, &ret_spec->kernel_profile);
+    if (manifest->extras.len > 0) {
+        TRY(vm_spec_extras_parse(protobuf_view(manifest->extras), ret_spec));
+        vm_spec_set_owners(ret_spec, &vm->owners.table, &vm->owners);
+    }
     return STATUS_OK;
 }
 

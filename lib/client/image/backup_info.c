@@ -4,10 +4,12 @@
 #include "lib/client/base/name_list.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/backup_settings.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <fcntl.h>
 
 static const char description_file[] = "description", left_out_file[] = "left-out";
+static const char extras_file[] = "extras";
 
 void backup_info_free(struct backup_info *info)
 {
@@ -149,6 +151,51 @@ void backup_info_warn(const struct client_context *client, const struct backup_i
         client_alert(client, "disk-left-out",
                      "the backup lacks the boot disk of its VM, and has its image's instead");
     }
+}
+
+static enum status extras_seal(const struct image_work *work, const struct vm_spec *spec,
+                               struct bytes *ret_box)
+{
+    OWN(bytes) struct bytes plaintext = {0};
+    OWN(secret) struct secret key = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    entropy_fill(nonce, sizeof nonce);
+    TRY(vm_spec_extras_build(spec, &plaintext));
+    TRY(vm_box_key(secret_view(&work->key), BOX_BACKUP_EXTRAS, &work->image, &key));
+    return vm_box_seal(secret_view(&key), nonce, bytes_view(&plaintext), ret_box);
+}
+
+enum exit_code backup_extras_store(const struct client_context *client,
+                                   const struct image_work *work, const struct vm_spec *spec)
+{
+    OWN(bytes) struct bytes box = {0};
+
+    /* Every VM has an owner, so nobody has read the extras of this one. */
+    if (spec->owner_count == 0) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(client_check(client, "seal the VM's settings", extras_seal(work, spec, &box)));
+    return image_work_store(client, work, extras_file, bytes_view(&box));
+}
+
+void backup_extras_load(const struct client_context *client, const struct image_folder *image,
+                        struct view key, struct bytes *ret_plaintext, struct vm_spec *spec)
+{
+    OWN(bytes) struct bytes box = {0};
+    struct vm_spec loaded = *spec;
+
+    if (file_read(image, extras_file, &box) == STATUS_OK &&
+        vm_box_open(key, BOX_BACKUP_EXTRAS, &image->image, bytes_view(&box), ret_plaintext) ==
+            STATUS_OK &&
+        vm_spec_extras_parse(bytes_view(ret_plaintext), &loaded) == STATUS_OK) {
+        *spec = loaded;
+        return;
+    }
+    client_alert(client, "setting-not-carried",
+                 "the backup has no intact record of its VM's labels, other owners and scheduled "
+                 "backups: set them with `tccpctl vm label`, `vm owner add` and `vm backup "
+                 "schedule`");
 }
 
 bool backup_is_sealed_with(const struct image_folder *image, struct view key)

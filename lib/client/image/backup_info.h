@@ -8,6 +8,7 @@
 #define TCCP_CLIENT_BACKUP_INFO_H
 
 #include "lib/client/image/image_work.h"
+#include "lib/protocol/vm/vm_spec.h"
 
 struct backup_info {
     struct signed_message message;         /* empty if there is no description */
@@ -33,6 +34,13 @@ enum exit_code backup_info_load(const struct client_context *client,
                                 struct backup_info *info);
 /* Names the disks that the backup lacks, even in a quiet context. */
 void backup_info_warn(const struct client_context *client, const struct backup_info *info);
+
+/* Writes the VM's extras into a file that releases up to 0.4 ignore, if they are known. */
+enum exit_code backup_extras_store(const struct client_context *client,
+                                   const struct image_work *work, const struct vm_spec *spec);
+/* *spec then points into *ret_plaintext. A missing or damaged file causes only a warning. */
+void backup_extras_load(const struct client_context *client, const struct image_folder *image,
+                        struct view key, struct bytes *ret_plaintext, struct vm_spec *spec);
 
 /* Whether the image has settings that were sealed with this key. They authenticate its manifest. */
 bool backup_is_sealed_with(const struct image_folder *image, struct view key);

@@ -7,9 +7,10 @@
  *                     and a backup's second disks
  *     settings        of a backup only (lib/protocol/disk/backup_settings.h)
  *     description     of a backup only (lib/protocol/disk/backup_description.h)
- *     left-out        of a backup that lacks data disks (lib/client/image/backup_info.h)
- *     vm.key          the image's key, mode 0600, unless it lies elsewhere; 32 bytes, or
- *                     encrypted to an identity; each VM's own key is derived from it
+ *     extras          of a backup only: labels, owners and schedule
+ * (lib/client/image/backup_info.h) left-out        of a backup that lacks data disks
+ * (lib/client/image/backup_info.h) vm.key          the image's key, mode 0600, unless it lies
+ * elsewhere; 32 bytes, or encrypted to an identity; each VM's own key is derived from it
  *     vm.key.closed   reserves the image for closed hosts (lib/client/image/image_protection.h)
  *
  * All but vm.key may be published: the disk is encrypted, and whoever changes anything is noticed.

@@ -9,6 +9,7 @@
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/launch/launch_seal.h"
 #include "lib/client/library/image_library.h"
+#include "lib/client/vm/unfinished_launch.h"
 #include "lib/client/vm/vm_wait.h"
 
 #include <stdio.h>
@@ -125,10 +126,14 @@ static enum exit_code request_send(struct launch_job *launch, struct refusal *re
     if (!launch->request->is_repeat) {
         CLIENT_TRY(launch_record_store(launch->client, launch->record_path, true, &launch->record));
     }
+    if (*launch->repair_command.text) {
+        unfinished_launch_mark(launch->client, &launch->record.vm, launch->repair_command.text);
+    }
     exit_code = session_try(launch->session, SESSION_CHANGE, "launch the VM",
                             ADMIN_REQUEST(vm_launch, &message.body), ret_response);
     if (exit_code != EXIT_DONE && session_refusal(launch->session) != REFUSAL_NONE) {
         *refusal = *session_refusal_said(launch->session);
+        unfinished_launch_forget(launch->client, &launch->record.vm);
         if (!launch->request->is_repeat) {
             (void)unlink(launch->record_path);
         }

@@ -65,6 +65,8 @@ struct launch_job {
     const struct launch_source *source;
     const struct vm_launch_request *request;
 
+    struct phrase repair_command; /* If set, the launch is marked (unfinished_launch.h). */
+
     /* The result of a launch. */
     char record_path[IMAGE_PATH_SIZE];
     struct launch_record record;

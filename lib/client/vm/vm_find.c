@@ -1,6 +1,7 @@
 #include "lib/client/vm/vm_find.h"
 
 #include "lib/base/text.h"
+#include "lib/client/vm/unfinished_launch.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -250,6 +251,11 @@ enum exit_code vm_look_up_if_any(struct client_session *session, const char *wor
     CLIENT_TRY(name_scope_read(session, &scope));
     *ret_vm = vm_find((*ret_response)->vms, word, &scope, &matches);
     if (*ret_vm) {
+        struct digest id;
+
+        if (digest_of_view(protobuf_view((*ret_vm)->vm), &id) == STATUS_OK) {
+            unfinished_launch_warn(session_context(session), &id, (*ret_vm)->name);
+        }
         note_second_owner(session, *ret_vm);
         return EXIT_DONE;
     }

@@ -19,6 +19,7 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
         [BOX_BACKUP_OWNER_LIST] = "tccp-box-backup-owner-list",
         [BOX_BACKUP_DESTINATION] = "tccp-box-backup-destination",
         [BOX_BACKUP_MANIFEST] = "tccp-box-backup-manifest",
+        [BOX_BACKUP_EXTRAS] = "tccp-box-backup-extras",
         [BOX_BACKUP_LINEAGE] = "tccp-box-backup-lineage",
     };
 

@@ -31,6 +31,7 @@ enum vm_box {
 
     BOX_BACKUP_DESTINATION, /* "tccp-box-backup-destination": an owner's bucket (backup_layout.h) */
     BOX_BACKUP_MANIFEST,    /* "tccp-box-backup-manifest": of an incremental backup */
+    BOX_BACKUP_EXTRAS,      /* "tccp-box-backup-extras": of an image (vm_spec_forms.h) */
     BOX_BACKUP_LINEAGE,     /* "tccp-box-backup-lineage": the keys of a VM's predecessors */
 };
 

@@ -39,7 +39,8 @@ const struct vm_field vm_fields[] = {
     {"second-key", "FILE",
      "the public key of a second owner, who gets the same rights to the VM as you",
      MEMBER(VM_FIELD_BYTES, second_key), .json_key = "second_key", .format = FEATURE_SETUP,
-     NOT_IN_BACKUPS("a VM from this backup has no second owner, unless you give it --second-key")},
+     /* It only says how the owners began, so the row "owner" speaks for it. */
+     NOT_IN_BACKUPS(NULL)},
     {"memory", "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)",
      MEMBER(VM_FIELD_SIZE, machine.memory_size), .json_key = "memory_size",
      .format = FEATURE_SETUP},
@@ -67,7 +68,11 @@ const struct vm_field vm_fields[] = {
     {"disk", .type = VM_FIELD_DISKS, .json_key = "second_disks", .format = FEATURE_SETUP,
      .is_repeatable = true},
     {"label", .type = VM_FIELD_LABELS, .json_key = "labels", .is_repeatable = true,
-     NOT_IN_BACKUPS("a VM from this backup has no labels, unless you give it --label")},
+     .carry_word = "labels"},
+    {"owner", .type = VM_FIELD_OWNERS, .is_repeatable = true, .carry_word = "owners",
+     .lost_on = VM_PATH_AGAIN, .loss = "other owners (`tccpctl vm owner add`)"},
+    {"backup", .type = VM_FIELD_SCHEDULE, .carry_word = "schedule",
+     .lost_on = VM_PATH_AGAIN, .loss = "scheduled backups (`tccpctl vm backup schedule`)"},
     {"kernel-profile", MEMBER(VM_FIELD_DIGEST, kernel_profile)},
     {0},
 };
@@ -94,6 +99,28 @@ static bool disks_equal(const struct vm_spec *one, const struct vm_spec *other)
         }
     }
     return one->disk_count == other->disk_count;
+}
+
+static bool owners_equal(const struct vm_spec *one, const struct vm_spec *other)
+{
+    unsigned same_count = 0;
+
+    for (unsigned i = 0; i < one->owner_count; i++) {
+        for (unsigned k = 0; k < other->owner_count; k++) {
+            same_count += digest_equal(&one->owners[i].key_id, &other->owners[k].key_id) &&
+                          one->owners[i].role == other->owners[k].role;
+        }
+    }
+    return same_count == one->owner_count && same_count == other->owner_count;
+}
+
+static bool schedules_equal(const struct vm_spec_schedule *one,
+                            const struct vm_spec_schedule *other)
+{
+    struct backup_plan plan = one->plan;
+
+    plan.place = other->plan.place;
+    return memcmp(&plan, &other->plan, sizeof plan) == 0 && one->has_bucket == other->has_bucket;
 }
 
 static struct view line_next(struct reader *lines)
@@ -172,6 +199,10 @@ bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
         return disks_equal(one, other);
     case VM_FIELD_LABELS:
         return vm_labels_equal(&one->labels, &other->labels);
+    case VM_FIELD_OWNERS:
+        return owners_equal(one, other);
+    case VM_FIELD_SCHEDULE:
+        return schedules_equal(&one->schedule, &other->schedule);
     }
     return false;
 }

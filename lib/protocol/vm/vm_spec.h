@@ -9,6 +9,7 @@
 #ifndef TCCP_PROTOCOL_VM_SPEC_H
 #define TCCP_PROTOCOL_VM_SPEC_H
 
+#include "lib/protocol/disk/backup_plan.h"
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/policy_change.h"
 #include "lib/protocol/vm/vm_labels.h"
@@ -16,6 +17,20 @@
 struct vm_spec_disk {
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
     uint64_t size; /* bytes */
+};
+
+struct vm_spec_owner {
+    struct digest key_id;
+    enum owner_role role;
+    struct view key; /* SubjectPublicKeyInfo; only of an administrator */
+};
+
+struct backup_destination;
+
+struct vm_spec_schedule {
+    struct backup_plan plan;                 /* Its place does not count. */
+    bool has_bucket;                         /* Otherwise the backups go to the image store. */
+    const struct backup_destination *bucket; /* NULL if its login is not known */
 };
 
 struct vm_spec {
@@ -29,7 +44,12 @@ struct vm_spec {
     struct digest kernel_profile; /* the image's, or the one that an owner has added */
     unsigned disk_count;
     struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
-    struct vm_labels labels; /* They follow the launch in a request of their own. */
+
+    /* These are the extras, which follow the launch in requests of their own. */
+    struct vm_labels labels;
+    unsigned owner_count;
+    struct vm_spec_owner owners[OWNER_COUNT_MAX];
+    struct vm_spec_schedule schedule;
 };
 
 enum vm_field_type {
@@ -47,6 +67,8 @@ enum vm_field_type {
     VM_FIELD_FIREWALL,
     VM_FIELD_DISKS,
     VM_FIELD_LABELS,
+    VM_FIELD_OWNERS,
+    VM_FIELD_SCHEDULE,
 };
 
 /* The ways in which a VM is made again from what was kept of it. Sets of them are bits. */
@@ -64,9 +86,10 @@ struct vm_field {
     const char *help;     /* NULL if it is not an option of `vm launch` */
     /* The switch with which an import or a copy leaves it out, or NULL. */
     const char *off_key, *off_help;
-    const char *json_key; /* in `vm get`; NULL if it is not shown there */
-    const char *column;   /* For VM_FIELD_OPTION: its heading there. */
-    const char *loss;     /* what the user is told on a path in `lost_on` */
+    const char *json_key;   /* in `vm get`; NULL if it is not shown there */
+    const char *column;     /* For VM_FIELD_OPTION: its heading there. */
+    const char *loss;       /* what the user is told on a path in `lost_on` */
+    const char *carry_word; /* Only an extra has one: its name in --carry. */
     size_t offset;
     enum vm_field_type type;
     enum machine_option option;

@@ -10,6 +10,7 @@
  * labels follow in the order of their keys, each as KEY=VALUE after its size (u16). */
 enum {
     UNSIGNED_SETTINGS_SIZE = 14,
+    EXTRAS_FORMAT = 1,
     LABEL_WORD_SIZE_MAX = LABEL_KEY_SIZE_MAX + 1 + LABEL_VALUE_SIZE_MAX,
 };
 _Static_assert(SECOND_DISK_COUNT_MAX <= 8, "a byte has a bit for each data disk");
@@ -89,6 +90,17 @@ struct vm_machine vm_machine_of_launch(const struct launch_request *request,
     return machine_choose(request, launch->vcpu_count, launch->memory_size, launch->vtpm);
 }
 
+static void labels_write(struct writer *writer, const struct vm_labels *labels)
+{
+    for (unsigned i = 0; i < labels->count; i++) {
+        const struct vm_label *label = &labels->items[i];
+        char word[LABEL_WORD_SIZE_MAX + 1];
+
+        (void)snprintf(word, sizeof word, "%s=%s", label->key, label->value);
+        writer_sized16(writer, view_string(word));
+    }
+}
+
 enum status vm_spec_to_record(const struct vm_spec *spec, const struct image_manifest *manifest,
                               struct bytes *ret_unsigned)
 {
@@ -108,13 +120,7 @@ enum status vm_spec_to_record(const struct vm_spec *spec, const struct image_man
     writer_u64(&writer, machine.memory_size);
     writer_u8(&writer, machine.options == MACHINE_VTPM);
     writer_u8(&writer, (uint8_t)left_out);
-    for (unsigned i = 0; i < spec->labels.count; i++) {
-        const struct vm_label *label = &spec->labels.items[i];
-        char word[LABEL_WORD_SIZE_MAX + 1];
-
-        (void)snprintf(word, sizeof word, "%s=%s", label->key, label->value);
-        writer_sized16(&writer, view_string(word));
-    }
+    labels_write(&writer, &spec->labels);
     return writer_take(&writer, ret_unsigned);
 }
 
@@ -182,7 +188,6 @@ enum status vm_spec_of_status(const struct launch_request *request,
                               struct vm_spec *ret_spec, struct refusal *ret_refusal)
 {
     struct vm_spec spec = spec_of_request(request);
-    struct signed_labels document;
 
     if (status->n_second_disks > SECOND_DISK_COUNT_MAX) {
         return refuse(ret_refusal, REFUSAL_MALFORMED, "the VM has too many data disks");
@@ -196,15 +201,93 @@ enum status vm_spec_of_status(const struct launch_request *request,
     spec.machine.vcpu_count = status->vcpu_count;
     spec.machine.memory_size = status->memory_size;
     spec.disk_size = status->disk_size;
-    /* These are not verified, and only tell the user what a backup leaves behind. */
-    if (signed_labels_parse(protobuf_view(status->signed_labels), &document, NULL) == STATUS_OK) {
-        spec.labels = document.labels;
-    }
     for (size_t i = 0; i < status->n_second_disks; i++) {
         disk_append(&spec, status->second_disks[i]->name, status->second_disks[i]->size);
     }
     *ret_spec = spec;
     return STATUS_OK;
+}
+
+void vm_spec_set_owners(struct vm_spec *spec, const struct owner_table *table,
+                        const struct owner_list *list)
+{
+    spec->second_key = (struct view){0};
+    spec->owner_count = table->count;
+    for (unsigned i = 0; i < table->count; i++) {
+        const struct owner_entry *owner = &table->owners[i];
+
+        spec->owners[i] = (struct vm_spec_owner){owner->key_id, owner->role,
+                                                 owner_list_key(list, &owner->key_id)};
+    }
+}
+
+struct backup_plan backup_plan_of_message(const Tccp__VmBackupPlan *message)
+{
+    return (struct backup_plan){
+        .interval_s = message->interval_s,
+        .offset_s = message->offset_s,
+        .keep = message->keep,
+        .full_every = message->full_every,
+        .keep_periods = {message->keep_daily, message->keep_weekly, message->keep_monthly},
+    };
+}
+
+enum status vm_spec_extras_build(const struct vm_spec *spec, struct bytes *ret_bytes)
+{
+    OWN(writer) struct writer writer = writer_new(VM_EXTRAS_SIZE_MAX);
+    const struct backup_plan *plan = &spec->schedule.plan;
+
+    writer_u8(&writer, EXTRAS_FORMAT);
+    writer_u32(&writer, plan->interval_s);
+    writer_u32(&writer, plan->offset_s);
+    writer_u32(&writer, plan->keep);
+    writer_u32(&writer, plan->full_every);
+    for (unsigned i = 0; i < BACKUP_PERIOD_COUNT; i++) {
+        writer_u32(&writer, plan->keep_periods[i]);
+    }
+    writer_u8(&writer, spec->schedule.has_bucket);
+    writer_u8(&writer, (uint8_t)spec->owner_count);
+    for (unsigned i = 0; i < spec->owner_count; i++) {
+        writer_view(&writer, digest_view(&spec->owners[i].key_id));
+        writer_u8(&writer, (uint8_t)spec->owners[i].role);
+        writer_sized16(&writer, spec->owners[i].key);
+    }
+    labels_write(&writer, &spec->labels);
+    return writer_take(&writer, ret_bytes);
+}
+
+/* The coordinator checks the bounds of a schedule when a VM gets it. */
+enum status vm_spec_extras_parse(struct view bytes, struct vm_spec *spec)
+{
+    struct reader reader = reader_of(bytes);
+    struct backup_plan *plan = &spec->schedule.plan;
+
+    spec->schedule = (struct vm_spec_schedule){.has_bucket = false};
+    reader_require(&reader, reader_u8(&reader) == EXTRAS_FORMAT);
+    plan->interval_s = reader_u32(&reader);
+    plan->offset_s = reader_u32(&reader);
+    plan->keep = reader_u32(&reader);
+    plan->full_every = reader_u32(&reader);
+    for (unsigned i = 0; i < BACKUP_PERIOD_COUNT; i++) {
+        plan->keep_periods[i] = reader_u32(&reader);
+    }
+    spec->schedule.has_bucket = reader_bool(&reader);
+    spec->owner_count = reader_u8_below(&reader, OWNER_COUNT_MAX + 1);
+    for (unsigned i = 0; !reader.bad && i < spec->owner_count; i++) {
+        struct vm_spec_owner *owner = &spec->owners[i];
+        struct digest key_id;
+
+        reader_copy(&reader, owner->key_id.bytes, SHA256_SIZE);
+        owner->role = reader_u8_below(&reader, OWNER_ADMIN + 1);
+        owner->key = reader_sized16(&reader, SPKI_SIZE_MAX);
+        key_id = sha256(owner->key);
+        reader_require(&reader,
+                       owner->role != OWNER_ADMIN || digest_equal(&key_id, &owner->key_id));
+    }
+    spec->labels.count = 0;
+    return !reader.bad && labels_read(&reader, &spec->labels) == STATUS_OK && reader_done(&reader)
+               ? STATUS_OK
+               : STATUS_MALFORMED;
 }
 
 uint32_t vm_options_of_status(const Tccp__VmStatus *status)

@@ -36,11 +36,31 @@ WARN_UNUSED enum status vm_spec_of_record(const struct launch_request *request,
                                           struct view unsigned_settings, struct vm_spec *ret_spec);
 
 /* A VM as it is now, from its authenticated request and settings. The result points into the
- * request. It lacks the boot data, and has the image's kernel profile. REFUSAL_MALFORMED. */
+ * request. It lacks the boot data and the extras, and has the image's kernel profile.
+ * REFUSAL_MALFORMED. */
 WARN_UNUSED enum status vm_spec_of_status(const struct launch_request *request,
                                           const struct vm_settings *settings,
                                           const Tccp__VmStatus *status, struct vm_spec *ret_spec,
                                           struct refusal *ret_refusal);
+
+/* Gives the specification these owners in place of a second key. `list` has the keys of the
+ * table's administrators. */
+void vm_spec_set_owners(struct vm_spec *spec, const struct owner_table *table,
+                        const struct owner_list *list);
+
+/* The times and the retention of a plan that the coordinator reports. */
+struct backup_plan backup_plan_of_message(const Tccp__VmBackupPlan *message);
+
+/*
+ * The extras as a backup keeps them, without a bucket's address and login:
+ *
+ *     format (u8) = 1 | interval | offset | keep | full_every | daily | weekly | monthly (all u32)
+ * | has_bucket (u8) | count (u8) | {key id | role (u8) | size (u16) | key} ... | labels
+ */
+enum { VM_EXTRAS_SIZE_MAX = 12 * 1024 };
+WARN_UNUSED enum status vm_spec_extras_build(const struct vm_spec *spec, struct bytes *ret_bytes);
+/* Replaces the extras of *spec, which then points into the bytes. STATUS_MALFORMED. */
+WARN_UNUSED enum status vm_spec_extras_parse(struct view bytes, struct vm_spec *spec);
 
 /* The machine options that the coordinator reports. */
 uint32_t vm_options_of_status(const Tccp__VmStatus *status);

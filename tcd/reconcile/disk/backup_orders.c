@@ -3,6 +3,7 @@
 #include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_message.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/vm_backups.h"
@@ -200,6 +201,21 @@ static Tccp__VmBackupDisk *disk_describe(const struct attempt_disk *disk,
     return message;
 }
 
+/* The owners are in the keys beside the manifest. */
+static enum status extras_make(const struct vm *vm, struct bytes *ret_extras)
+{
+    struct vm_spec spec = {.owner_count = 0};
+    struct signed_labels document;
+
+    TRY(signed_labels_parse(bytes_view(&vm->labels), &document, NULL));
+    spec.labels = document.labels;
+    if (vm->backups.plan.interval_s != 0) {
+        spec.schedule.plan = vm->backups.plan;
+        spec.schedule.has_bucket = vm->backups.destination.size > 0;
+    }
+    return vm_spec_extras_build(&spec, ret_extras);
+}
+
 static enum status manifest_make(const struct registry *registry, const struct backup_step *step,
                                  struct order_draft *draft)
 {
@@ -215,10 +231,12 @@ static enum status manifest_make(const struct registry *registry, const struct b
     struct listed_backup_disk rooms[DISK_SLOT_COUNT];
     Tccp__VmBackupDisk *disk_list[DISK_SLOT_COUNT];
     char *networks[GUEST_CARD_COUNT_MAX];
-    OWN(bytes) struct bytes policy = {0};
+    OWN(bytes) struct bytes policy = {0}, extras = {0};
     uint8_t nonce[AEAD_NONCE_SIZE];
 
     TRY(launch_policy_build(&vm->policy, &policy));
+    TRY(extras_make(vm, &extras));
+    manifest.extras = protobuf_data(bytes_view(&extras));
     manifest.time_s = step->time_s;
     if (vm->backups.base_count > 0) {
         manifest.base_s = vm->backups.kept[vm->backups.kept_count - 1].time_s;

@@ -45,6 +45,8 @@ TEST(a_mistake_is_refused_with_its_line)
         "ephemeral = true disk = {'a=1G'}",
         "policy = shared may-migrate = false",
         "hostname = \"${HOME}\"",
+        "backup-login-file = '-'",
+        "ephemeral = true backup-every = 1d",
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(mistakes); i++) {
@@ -62,6 +64,7 @@ TEST(a_list_in_square_brackets_is_explained)
 TEST(paths_are_relative_to_the_file)
 {
     assert_string_equal(read_as("ssh-key = {'a', '/b'}"), "--ssh-key=site/a--ssh-key=/b");
+    assert_string_equal(read_as("backup-login-file = s3"), "--login-file=site/s3");
     assert_string_equal(read_as("hostname = a"), "--hostname=a");
 }
 
@@ -114,34 +117,68 @@ static bool is_policy_option(const char *name)
     return false;
 }
 
-static bool is_in_table(const char *name)
+static bool is_listed(const char *list, const char *name)
 {
-    const struct vm_field *field = vm_fields;
-
-    while (field->key && strcmp(field->key, name) != 0) {
-        field++;
-    }
-    return field->key != NULL;
+    return strstr(list, phrase_of(" %s ", name).text) != NULL;
 }
 
-/* A new option is a key at once, but only the rows of the table are compared. For
- * needs-strict, `vm apply` checks the proof of a running VM instead. */
-TEST(every_option_of_a_launch_is_compared_or_matters_only_for_the_launch)
+/* The row that an option or a key sets, or NULL. */
+static const struct vm_field *row_of(const char *name)
 {
-    static const char launch_only[] =
-        " again dry-run key-file leave-out location node validity "
-        "allow-ordinary-hosts signed-by needs-strict "
-        "checksum format firmware cpu machine no-network no-ssh-key no-migrate ";
+    /* Each of these is a member of struct vm_spec_schedule. */
+    static const char schedule[] = " every at off keep keep-daily keep-weekly keep-monthly "
+                                   "full-every to region login-file ca ";
 
-    for (const struct option_spec *spec = command_find("vm", "launch")->options; spec->name;
-         spec++) {
-        char word[64];
-
-        (void)snprintf(word, sizeof word, " %s ", spec->name);
-        if (!is_policy_option(spec->name) && !is_in_table(spec->name) &&
-            !strstr(launch_only, word)) {
-            fail_msg("vm apply does not compare --%s", spec->name);
+    if (is_listed(schedule, name + (view_begins_with(view_string(name), "backup-") ? 7 : 0))) {
+        name = "backup";
+    } else if (is_policy_option(name) || is_listed(" no-migrate unset ", name)) {
+        name = "policy";
+    } else if (is_listed(" no-ssh-key no-user-data ", name)) {
+        name += strlen("no-");
+    } else if (strcmp(name, "role") == 0) {
+        name = "owner";
+    }
+    for (const struct vm_field *field = vm_fields; field->key; field++) {
+        if (strcmp(field->key, name) == 0 || strcmp(field->off_key ?: "", name) == 0) {
+            return field;
         }
+    }
+    return NULL;
+}
+
+/* Only rows are compared by `vm apply`, and carried or reported by copies and restores. */
+static void assert_is_row_or_of_one_run(const char *place, const char *name)
+{
+    static const char of_one_run[] =
+        /* Which image or backup is used, and how it is made, read and trusted. */
+        " image checksum format firmware cpu machine key-file signed-by location leave-out out "
+        "snapshot complete allow-incomplete from launched-by "
+        /* How the request is made. For needs-strict, `vm apply` checks a running VM's proof. */
+        "again dry-run node validity allow-ordinary-hosts needs-strict carry replace "
+        /* Which VM a file means, and whether the run leaves it running. */
+        "former-name state ";
+
+    if (!row_of(name) && !is_listed(of_one_run, name)) {
+        fail_msg("%s: %s is neither a row of vm_fields[] nor listed as belonging to one run", place,
+                 name);
+    }
+}
+
+TEST(every_option_and_key_is_a_row_of_the_specification_or_belongs_to_one_run)
+{
+    static const char *const verbs[] = {
+        "launch", "import", "copy",      "backup restore", "backup schedule", "policy set",
+        "resize", "allow",  "owner add", "label",          "disk add",        "disk resize"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
+        for (const struct option_spec *spec = command_find("vm", verbs[i])->options;
+             spec && spec->name; spec++) {
+            assert_is_row_or_of_one_run(verbs[i], spec->name);
+        }
+    }
+    assert_string_equal(vm_file_key_at(0).text, "image");
+    for (size_t i = 0; *vm_file_key_at(i).text; i++) {
+        assert_is_row_or_of_one_run("apply", vm_file_key_at(i).text);
     }
 }
 
@@ -237,6 +274,10 @@ static void model_act(struct apply_difference *vm, struct apply_action action, b
         assert_true(vm->labels);
         vm->labels = false;
         break;
+    case APPLY_SCHEDULE:
+        assert_true(vm->schedule && !vm->awaits_first_boot);
+        vm->schedule = false;
+        break;
     case APPLY_ADD_DISK:
     case APPLY_ATTACH_DISK:
         assert_true(is_stopped || (runs && vm->plugs_disks));
@@ -271,7 +312,7 @@ static void plan_follow(struct apply_difference vm, bool may_restart)
         assert_memory_equal(rest.actions, plan.actions + done, rest.count * sizeof *rest.actions);
     }
     assert_false(vm.name || vm.networks || vm.policy || vm.size || vm.allow || vm.labels ||
-                 vm.owners);
+                 vm.owners || vm.schedule);
     assert_int_equal(vm.power == APPLY_RUNNING, !vm.wants_stopped);
     for (unsigned i = 0; i < vm.disk_count; i++) {
         assert_int_equal(vm.disks[i].place, APPLY_DISK_ATTACHED);
@@ -302,6 +343,7 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
                 .allow = bits & 128,
                 .labels = bits % 3 == 0,
                 .owners = bits % 5 == 0,
+                .schedule = bits % 7 == 0,
                 .disk_count = bits & 1 ? 0 : 2,
                 .disks = {disks[bits >> 9 & 3], disks[bits >> 11 & 3]},
                 .awaits_first_boot = power == APPLY_ABSENT && bits >> 13,
@@ -318,8 +360,9 @@ TEST(every_plan_reaches_the_file_and_can_be_resumed_after_each_action)
 TEST(an_undo_does_not_return_to_settings_that_a_recovery_has_brought_back)
 {
     Tccp__VmStatus status = {.forgotten_policy_number = 1};
-    const struct apply_survey survey = {.vm = {.status = &status, .id = {{1}}},
-                                        .difference = {.power = APPLY_STOPPED, .policy = true}};
+    const struct apply_survey survey = {
+        .vm = {.status = &status, .id = {{1}}},
+        .difference = {.power = APPLY_STOPPED, .policy = true, .schedule = true}};
     const struct apply_plan plan = apply_plan_make(&survey.difference, false);
     struct apply_undo undo = {0};
 
