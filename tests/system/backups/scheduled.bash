@@ -143,3 +143,23 @@ holds_only_listed()
 {
     [ "$(find "$(directory_of "$1")" -mindepth 1 -maxdepth 1 ! -name image | wc -l)" = "$(schedule "$1" .backups)" ]
 }
+
+# server_holds PART: while the file "hold" exists, the server does not accept a disk's part with this number.
+server_holds()
+{
+    local rules="set \$held 0; if (-f $perimeter/hold) { set \$held \$request_method\$uri; }"
+
+    store_server_restart "$rules if (\$held ~ ^PUT.*[.]$1\$) { return 503; }"
+}
+
+# snapshot_files FIND-ARGUMENT...: the files of all snapshots on the nodes.
+snapshot_files()
+{
+    find n[0-9] -regextype egrep -regex '.*/[0-9a-f]{64}/[1-9][0-9]*[.][a-z]+' "$@"
+}
+
+# snapshot_files_are KINDS: "thin" for thin snapshots, or "data leaves log tree" for copies.
+snapshot_files_are()
+{
+    [ "$(snapshot_files | sed 's/.*[.]//' | sort -u | xargs)" = "$1" ]
+}

@@ -60,15 +60,47 @@ refused_for() {
     [ "$(customer image list -o json | jq length)" = 1 ]
 }
 
+snapshot_is_ready() {
+    customer vm snapshot list web --all-disks -o json | jq -e 'length == 2 and all(.state == "ready")'
+}
+
+# The guest and its owner do not wait for the upload, and the node keeps only what is overwritten meanwhile.
+vm_is_used_during_the_upload() {
+    local name
+
+    eventually 30 n1 tc1 -- snapshot_is_ready
+    guest web 'dd if=/dev/urandom of=/run/random bs=64k count=1 conv=notrunc 2>/dev/null; fill 2 3'
+    eventually 30 n1 -- snapshot_files_are thin
+    [ "$(snapshot_files -printf '%k\n' | sort -n | tail -n 1)" -lt 4096 ]
+    name=$(customer vm snapshot list web -o json | jq -r '.[0].name')
+    run -1 customer vm snapshot restore web "$name" --yes
+    [[ $output == *'running backup'* ]]
+    customer vm snapshot create web own --wait
+    customer vm snapshot delete web own --yes
+    eventually 30 n1 -- snapshot_files_are thin
+}
+
 @test "an increment holds little more than what has changed, and nothing in the clear" {
+    local creator
+
     guest web "echo $MARK >/data/greeting; fill 3 2"
-    [ "$(back_up web)" = increment ]
+    data_digest web >digest
+    server_holds 0
+    touch hold
+    back_up web >kind 3>&- &
+    creator=$!
+    vm_is_used_during_the_upload
+    rm hold
+    wait $creator
+    [ "$(<kind)" = increment ]
+    eventually 30 n1 -- snapshot_files_are ''
     [ "$(jq .size made.json)" -gt $((2 << 20)) ]
     [ "$(jq .size made.json)" -lt $(((2 << 20) * 12 / 10 + (1 << 20))) ]
     refute grep -rlaF $MARK store/objects
-    data_digest web >digest
     [ "$(restored_digest web)" = "$(<digest)" ]
     [ "$(<greeting)" = $MARK ]
+    [ "$(data_digest web | tee later)" != "$(<digest)" ]
+    mv later digest
 }
 
 @test "a missing, reordered or changed part is refused by name" {

@@ -30,20 +30,38 @@ is_backed_up() {
     is_restored
 }
 
-# While the file "hold" exists, the server does not accept the second part of a disk.
-server_holds() {
-    local rules="set \$held 0; if (-f $perimeter/hold) { set \$held \$request_method\$uri; }"
-
-    store_server_restart "$rules if (\$held ~ ^PUT.*[.]1\$) { return 503; }"
-}
-
 # Leaves a backup whose upload has begun and cannot end.
 upload_begins() {
     changes 20
     schedule web .backups >count
     touch hold
     customer vm backup create web
+    upload_is_held
+}
+
+upload_is_held() {
     eventually 60 n1 n2 -- schedule_has web '.uploaded > 8000000'
+    customer vm snapshot list web -o json | jq -r '.[0].name' >attempt
+    [[ $(<attempt) == tccp-backup-* ]]
+}
+
+attempt_is_the_same() {
+    [ "$(customer vm snapshot list web -o json | jq -r '.[0].name')" = "$(<attempt)" ]
+}
+
+# The attempt was interrupted, which is no failure, and the next one has copies.
+upload_begins_again() {
+    eventually 60 n1 n2 -- snapshot_files_are 'data leaves log tree'
+    upload_is_held
+    schedule_has web '.failure == null'
+}
+
+# The upload shows the disk as it was when it began, although the guest overwrites it.
+upload_ends_after_writes() {
+    guest web "head -c 1048576 /dev/urandom >/run/random; fill 1 20"
+    attempt_is_the_same
+    snapshot_files_are thin
+    upload_ends
 }
 
 upload_ends() {
@@ -67,7 +85,7 @@ fetcher_is_killed() {
 }
 
 @test "a VM is backed up while it boots" {
-    server_holds
+    server_holds 1
     customer vm launch image --name web --user-data user-data --may-migrate --may-suspend --wait
     customer vm disk add web data 64M
     customer vm backup schedule web --every 1d --keep 50 --full-every 50
@@ -86,7 +104,7 @@ fetcher_is_killed() {
     process_signal "$name" -KILL
     process_end "$name"
     perimeter_start "$name"
-    upload_ends
+    upload_ends_after_writes
 }
 
 @test "an upload survives the death of the agent" {
@@ -96,7 +114,7 @@ fetcher_is_killed() {
     name=$(host_of_web)
     pkill -KILL -s "$(process_pid "$name")" -x nodeagent
     eventually 30 "$name" -- perimeter_node_serves "$name"
-    upload_ends
+    upload_ends_after_writes
 }
 
 @test "an upload survives the death of its helper" {
@@ -108,9 +126,29 @@ fetcher_is_killed() {
     eventually 30 n1 n2 -- holds_only_listed web
 }
 
-@test "a migration continues the upload and the chain on the other node" {
+@test "an upload survives a stop, and begins again after a start" {
+    upload_begins
+    customer vm stop web --force --wait
+    attempt_is_the_same
+    upload_ends
+
+    touch hold
+    schedule web .backups >count
+    customer vm backup create web --full
+    upload_is_held
+    snapshot_files_are thin
+    customer vm start web --wait
+    upload_begins_again
+    boots web
+    upload_ends
+}
+
+@test "a migration interrupts an upload only once, and the chain continues on the other node" {
     upload_begins
     perimeter_ctl vm migrate web --wait --timeout 120s
+    upload_begins_again
+    perimeter_ctl vm migrate web --wait --timeout 120s
+    attempt_is_the_same
     upload_ends
     changes
     is_backed_up increment
@@ -185,7 +223,7 @@ fetcher_is_killed() {
     run -1 customer vm backup create web --wait
     eventually 200 n1 n2 -- has_problem vms-backup-overdue
     schedule_has web '.state == "overdue" and .failure != null'
-    server_holds
+    server_holds 1
     customer vm backup schedule web --every 1d
     is_backed_up increment
     refute has_problem vms-backup-overdue
