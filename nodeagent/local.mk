@@ -262,6 +262,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/host/host_memory.c %D%/host/host_memory.h \
 	%D%/host/resources.c %D%/host/resources.h \
 	%D%/image/backup_upload.c %D%/image/backup_upload.h \
+	%D%/image/backup_download.c %D%/image/backup_download.h \
 	%D%/image/disk_packer.c %D%/image/disk_packer.h %D%/image/pack_call.h \
 	%D%/image/export_upload.c %D%/image/export_upload.h \
 	%D%/image/file_search.c %D%/image/file_search.h \

@@ -71,7 +71,8 @@ static void backup_report(struct disk_job *job, enum disk_job_outcome outcome)
     report.time_s = backup->order->time_s;
     report.step = backup->order->step;
     report.uploaded_size = atomic_load(&backup->upload.uploaded_size);
-    report.is_done = outcome == DISK_JOB_DONE;
+    report.size = backup->order->restored ? backup->order->restored->stored_size : 0;
+    report.is_done = disk_job_is_done(job);
     report.has_failed = outcome == DISK_JOB_FAILED;
     if (report.has_failed) {
         log_vm_refusal("backup-failed", &job->task.vm, job->status, &job->refusal);
@@ -120,6 +121,15 @@ static void backup_release(struct disk_job *job)
     backup_order_cleanup(&backup->order);
 }
 
+static enum disk_job_kind kind_of(const Tccp__VmBackupOrder *order)
+{
+    if (order->step == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE) {
+        return DISK_JOB_RESTORE;
+    }
+    return order->step == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD ? DISK_JOB_BACKUP
+                                                                      : DISK_JOB_BACKUP_STEP;
+}
+
 void disk_service_order_backup(struct disk_service *service, struct view payload)
 {
     static const struct disk_job_calls calls = {sizeof(struct backup_job), backup_work,
@@ -144,17 +154,18 @@ void disk_service_order_backup(struct disk_service *service, struct view payload
     task.place.disk = task.vm;
     task.is_shared = *order->storage != '\0';
     task.number = order->time_s;
-    backup = disk_job_new(service->jobs,
-                          order->step == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD
-                              ? DISK_JOB_BACKUP
-                              : DISK_JOB_BACKUP_STEP,
-                          &task, &calls, NULL);
+    if (kind_of(order) == DISK_JOB_RESTORE && disk_is_held(service, &task.vm)) {
+        return;
+    }
+    backup = disk_job_new(service->jobs, kind_of(order), &task, &calls, NULL);
     backup->upload =
         (struct backup_upload){.settings = service->config.download,
                                .order = order,
                                .storage = disk_service_storage(service, order->storage),
                                .lasts = backup_lasts,
                                .argument = &backup->job,
+                               .copying = &backup->job.copying,
+                               .ordered_ms = &backup->job.ordered_ms,
                                .watch = TRANSFER_WATCH_INIT};
     backup->order = TAKE(order);
     if (disk_job_admit(&backup->job) != DISK_JOB_STARTED) {

@@ -183,6 +183,16 @@ void disk_client_setup(struct disk_client *client, const struct disk_setup *setu
     ask(client, request, fds, on_answer, argument);
 }
 
+void disk_client_adopt_tpm(struct disk_client *client, const struct disk_order *order,
+                           const int files[STORE_FILE_COUNT], disk_on_answer on_answer,
+                           void *argument)
+{
+    const struct disk_request request = {
+        .kind = DISK_REQUEST_ADOPT_TPM, .size = order->size, .state = order->tpm_state};
+
+    ask(client, request, files, on_answer, argument);
+}
+
 void disk_client_start_tpm(struct disk_client *client, struct view secret, disk_on_answer on_answer,
                            void *argument)
 {

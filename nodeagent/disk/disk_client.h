@@ -85,6 +85,11 @@ void disk_client_setup(struct disk_client *client, const struct disk_setup *setu
  * state. QEMU waits for that before it answers on QMP. */
 void disk_client_start_tpm(struct disk_client *client, struct view secret, disk_on_answer on_answer,
                            void *argument);
+/* Before that and before the first run, this replaces the vTPM's state by the one in the files of
+ * the order's `tpm_snapshot`. Refusals: DISK_CHANGED. */
+void disk_client_adopt_tpm(struct disk_client *client, const struct disk_order *order,
+                           const int files[STORE_FILE_COUNT], disk_on_answer on_answer,
+                           void *argument);
 
 /*
  * Before each `cont` under a grant, with what the coordinator has committed; QEMU may write after

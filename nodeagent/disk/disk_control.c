@@ -72,7 +72,7 @@ unsigned disk_request_fd_count(enum disk_request_kind kind)
         kind == DISK_REQUEST_THIN) {
         return 1;
     }
-    if (kind == DISK_REQUEST_COPY || kind == DISK_REQUEST_ADD) {
+    if (kind == DISK_REQUEST_COPY || kind == DISK_REQUEST_ADOPT_TPM || kind == DISK_REQUEST_ADD) {
         return STORE_FILE_COUNT;
     }
     return kind == DISK_REQUEST_SEND || kind == DISK_REQUEST_RECEIVE ? 1 : 0;
@@ -92,7 +92,7 @@ static bool kind_has_key(enum disk_request_kind kind)
 
 static bool kind_has_state(enum disk_request_kind kind)
 {
-    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_RUN;
+    return kind == DISK_REQUEST_SETUP || kind == DISK_REQUEST_RUN || kind == DISK_REQUEST_ADOPT_TPM;
 }
 
 enum status disk_request_parse(struct view message, struct disk_request *ret_request)
@@ -102,7 +102,7 @@ enum status disk_request_parse(struct view message, struct disk_request *ret_req
     const bool is_of_second = first_byte & KIND_OF_SECOND;
     struct disk_request request = {.tag = reader_u64(&reader)};
 
-    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_THIN ||
+    if (kind < DISK_REQUEST_SETUP || kind > DISK_REQUEST_ADOPT_TPM ||
         kind == (is_of_second ? DISK_REQUEST_LIST : DISK_REQUEST_DROP)) {
         return STATUS_MALFORMED;
     }

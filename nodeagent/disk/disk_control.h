@@ -22,6 +22,10 @@ enum {
     DISK_SETUP_FD_COUNT,
 };
 
+#define PHRASE_TPM_UNREADABLE                                                                      \
+    "its vTPM cannot be read from the replaced disk: `vm backup restore --name` gives a new VM "   \
+    "with a new vTPM"
+
 enum disk_request_kind {
     DISK_REQUEST_SETUP = 1,
     DISK_REQUEST_RUN,
@@ -48,6 +52,7 @@ enum disk_request_kind {
     DISK_REQUEST_RUN_EPHEMERAL,
     DISK_REQUEST_MARK,
     DISK_REQUEST_THIN,
+    DISK_REQUEST_ADOPT_TPM,
 };
 /* How many descriptors come beside it. */
 unsigned disk_request_fd_count(enum disk_request_kind kind);
@@ -57,8 +62,8 @@ struct disk_request {
     enum disk_request_kind kind;
     uint64_t tag;            /* returned with the reply */
     struct digest disk;      /* the id of a second disk; zeroes: it is about the first */
-    uint64_t size;           /* SETUP, RUN */
-    struct disk_state state; /* SETUP, RUN */
+    uint64_t size;           /* SETUP, RUN, ADOPT_TPM */
+    struct disk_state state; /* SETUP, RUN, ADOPT_TPM */
     bool is_incoming;        /* SETUP: nothing is remembered, and `state` is zeroes */
     struct view key;         /* SETUP, SEND, RECEIVE, TPM: DISK_KEY_SIZE bytes */
     uint64_t number;         /* ADD, MARK, MEMORY_RESERVE */

@@ -7,14 +7,14 @@
 
 enum { TICK_MS = 250 };
 
-enum queue { FILES, IMPORTS, PEERS, EXPORTS, UPLOADS, BACKUPS, REQUESTS, QUEUE_COUNT };
+enum queue { FILES, IMPORTS, PEERS, EXPORTS, UPLOADS, BACKUPS, RESTORES, REQUESTS, QUEUE_COUNT };
 
 /* Long jobs get all threads but one. With 0 threads, each job has its own. */
 static const struct {
     unsigned thread_count, job_count_max;
 } queues[QUEUE_COUNT] = {
     [FILES] = {2, 256},   [IMPORTS] = {1, 256},  [PEERS] = {0, 32},    [EXPORTS] = {3, 256},
-    [UPLOADS] = {3, 256}, [BACKUPS] = {4, 1024}, [REQUESTS] = {1, 16},
+    [UPLOADS] = {3, 256}, [BACKUPS] = {4, 1024}, [REQUESTS] = {1, 16}, [RESTORES] = {4, 256},
 };
 
 /* A limit of 0 does not apply. */
@@ -43,6 +43,8 @@ static const struct job_rule {
     [DISK_JOB_BACKUP] = {BACKUPS, .is_long = true, .abandon_ms = 30000},
     [DISK_JOB_BACKUP_STEP] = {BACKUPS, .abandon_ms = 30000},
     [DISK_JOB_REQUEST] = {REQUESTS},
+    /* An order that crosses the report of its success must not empty the disks again. */
+    [DISK_JOB_RESTORE] = {RESTORES, .abandon_ms = 30000, .linger_ms = 30000},
 };
 
 /* What a new order does to a job of the same disk, unless it repeats that job. */
@@ -77,6 +79,9 @@ static const enum conflict conflicts[DISK_JOB_KIND_COUNT][DISK_JOB_KIND_COUNT] =
     [DISK_JOB_BACKUP]        = {[DISK_JOB_BACKUP] = CANCELS, [DISK_JOB_BACKUP_STEP] = CANCELS},
     [DISK_JOB_BACKUP_STEP]   = {[DISK_JOB_BACKUP] = CANCELS, [DISK_JOB_BACKUP_STEP] = CANCELS},
     [DISK_JOB_SWEEP]         = {[DISK_JOB_SWEEP] = WAITS},
+    [DISK_JOB_RESTORE]       = {[DISK_JOB_ERASE] = CANCELS, [DISK_JOB_SNAPSHOT] = CANCELS,
+                                [DISK_JOB_POOL_MOVE] = CANCELS, [DISK_JOB_CLAIM] = CANCELS,
+                                [DISK_JOB_BACKUP] = CANCELS, [DISK_JOB_RESTORE] = CANCELS},
 };
 /* clang-format on */
 
@@ -214,16 +219,19 @@ bool disk_jobs_make_way(struct disk_jobs *jobs, const struct digest *disk, enum 
     return make_way(jobs, &(struct disk_job){.kind = kind, .task.place.disk = *disk});
 }
 
+bool disk_job_is_done(const struct disk_job *job)
+{
+    return !job->is_working && job->status == STATUS_OK;
+}
+
 static bool has_room(const struct disk_jobs *jobs, const struct disk_job *order)
 {
     const enum queue queue = rules[order->kind].queue;
     unsigned count = 0;
 
     for (const struct disk_job *job = jobs->first; job; job = job->next) {
-        const bool has_ended = !job->is_working && job->status == STATUS_OK;
-
         count += rules[job->kind].queue == queue && job->task.is_shared == order->task.is_shared &&
-                 !has_ended;
+                 !disk_job_is_done(job);
     }
     return count < queues[queue].job_count_max;
 }
@@ -346,9 +354,9 @@ static bool is_unwanted(const struct disk_job *job)
     const struct job_rule *rule = &rules[job->kind];
     const uint64_t age_ms = time_boot_ms() - job->ordered_ms;
 
-    if (rule->linger_ms != 0) {
-        return job->registration != registration_of(job->jobs) ||
-               (!job->is_working && age_ms > rule->linger_ms);
+    if (rule->linger_ms != 0 && (job->registration != registration_of(job->jobs) ||
+                                 (!job->is_working && age_ms > rule->linger_ms))) {
+        return true;
     }
     return rule->abandon_ms != 0 && age_ms >= rule->abandon_ms;
 }

@@ -35,6 +35,7 @@ enum disk_job_kind {
     DISK_JOB_BACKUP,      /* uploads a VM's backup, and belongs to its boot disk */
     DISK_JOB_BACKUP_STEP, /* finishes or removes one */
     DISK_JOB_REQUEST,     /* lists, reads or discards stored disks */
+    DISK_JOB_RESTORE,     /* writes a backup into a VM's disks, and belongs to its boot disk */
     DISK_JOB_KIND_COUNT,
 };
 
@@ -73,6 +74,7 @@ struct disk_job {
     const void *owner; /* for the calls */
     const struct uplink *uplink;
     atomic_bool is_cancelled;
+    atomic_uint_least64_t ordered_ms; /* when its order last came */
     struct disk_copying copying;
     enum status status; /* The thread owns these two until the job has ended. */
     struct refusal refusal;
@@ -81,7 +83,7 @@ struct disk_job {
     struct disk_jobs *jobs;
     struct disk_job *next;
     bool is_working, is_waiting;
-    uint64_t ordered_ms, registration;
+    uint64_t registration;
     struct worker *own_worker;
 };
 
@@ -107,6 +109,8 @@ bool disk_jobs_make_way(struct disk_jobs *jobs, const struct digest *disk, enum 
 /* Returns the kind's struct, whose own fields are zero. It must be admitted or submitted next. */
 void *disk_job_new(struct disk_jobs *jobs, enum disk_job_kind kind, const struct disk_task *task,
                    const struct disk_job_calls *calls, const void *owner);
+/* Whether its work has succeeded. A job that lingers gets repeated orders even then. */
+bool disk_job_is_done(const struct disk_job *job);
 /* These take the job over. The caller may use it further only after DISK_JOB_STARTED. The first
  * settles its conflicts, the second starts its work, and the third does both. */
 WARN_UNUSED enum disk_job_start disk_job_admit(struct disk_job *job);

@@ -272,6 +272,7 @@ void disk_order_files(const struct attached_disk *disk, struct image_order *orde
         order->disk_opening =
             disk->order.state.sequence == 0 ? DISK_FILES_ANY : DISK_FILES_EXISTING;
         order->restore = disk->order.restore;
+        order->tpm_snapshot = disk->order.tpm_snapshot;
     }
 }
 
@@ -366,19 +367,34 @@ static void on_stored(void *argument, const struct disk_answer *answer)
     disk_set_emit(disk->set, DISK_EVENT_STORED);
 }
 
-static void on_opened(void *argument, const struct disk_answer *answer)
+static void on_tpm_in_place(void *argument, const struct disk_answer *answer)
 {
     struct attached_disk *disk = argument;
     OWN(secret) struct secret vtpm_secret = TAKE(disk->set->vtpm_secret);
 
+    if (answer->status == STATUS_OK && disk->set->record->state == RECORD_ATTACHING &&
+        vtpm_secret.size > 0) {
+        disk_client_start_tpm(disk->store, secret_view(&vtpm_secret), on_stored, disk);
+        return;
+    }
+    on_stored(disk, answer);
+}
+
+static void on_opened(void *argument, const struct disk_answer *answer)
+{
+    struct attached_disk *disk = argument;
+    OWN(disk_handle) struct disk_handle snapshot = TAKE(disk->files.tpm_snapshot);
+
     if (answer->status == STATUS_OK && disk->set->record->state == RECORD_ATTACHING) {
         disk->opened = answer->state;
-        if (vtpm_secret.size > 0) {
-            disk_client_start_tpm(disk->store, secret_view(&vtpm_secret), on_stored, disk);
+        /* The adopted state is the first write, so a disk with later ones has it already. */
+        if (snapshot.kind != DISK_HANDLE_CLOSED &&
+            disk->opened.sequence == disk->order.state.sequence) {
+            disk_client_adopt_tpm(disk->store, &disk->order, snapshot.fds, on_tpm_in_place, disk);
             return;
         }
     }
-    on_stored(disk, answer);
+    on_tpm_in_place(disk, answer);
 }
 
 enum status disk_set_open(struct disk_set *set, struct image_set *boot_files)
@@ -387,6 +403,7 @@ enum status disk_set_open(struct disk_set *set, struct image_set *boot_files)
         if (set->is_ephemeral) {
             set->boot.order.size = boot_files->image_size;
         }
+        set->boot.files.tpm_snapshot = TAKE(boot_files->tpm_snapshot);
         TRY(disk_set_up(&set->boot, boot_files, on_opened));
         data_disks_advance(set);
     }

@@ -96,7 +96,7 @@ static enum status snapshot_work(struct disk_job *job)
     struct disk_handle files = {0};
 
     /* A disk that was never opened may have no files, and is what empty ones hold. */
-    if (task->order.state.writer == 0) {
+    if (task->order.state.writer == 0 || task->order.may_be_missing) {
         TRY(driver->open(&task->place, 0, DISK_FILES_ANY, &files, &job->refusal));
         disk_handle_close(&files);
     } else if (task->is_thin) {

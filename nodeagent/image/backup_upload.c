@@ -4,6 +4,7 @@
 #include "lib/base/message.h"
 #include "lib/image/image_copy.h"
 #include "lib/protocol/disk/disk_message.h"
+#include "nodeagent/image/backup_download.h"
 #include "nodeagent/image/disk_packer.h"
 #include "nodeagent/storage/backup_opening.h"
 
@@ -22,6 +23,7 @@ struct backup_call {
     uint64_t earlier_size; /* bytes that the step had uploaded before */
     struct fetch_backup result;
     int exit_status;
+    bool downloads; /* Its output is then a file instead of the result. */
 };
 
 static struct backup_call backup_call_new(struct backup_upload *upload)
@@ -43,7 +45,7 @@ static bool call_lasts(void *argument)
 {
     struct backup_call *call = argument;
 
-    if (pread(call->output, &call->result, sizeof call->result, 0) > 0) {
+    if (!call->downloads && pread(call->output, &call->result, sizeof call->result, 0) > 0) {
         atomic_store(&call->upload->uploaded_size, call->earlier_size + call->result.progress.done);
     }
     return call->upload->lasts(call->upload->argument);
@@ -82,6 +84,24 @@ static enum status call_run(struct backup_call *call, const char *mode, const ch
     upload->is_outage = call->exit_status == FETCH_UNAVAILABLE;
     transfer_watch_set_reason(&upload->watch, "");
     return call_lasts(call) ? status : STATUS_CLOSED;
+}
+
+enum status backup_upload_get(struct backup_upload *upload, const char *name, size_t size_max,
+                              int *ret_fd, struct refusal *ret_refusal)
+{
+    OWN(backup_call) struct backup_call call = backup_call_new(upload);
+    enum status status;
+    char mode[40];
+
+    call.downloads = true;
+    (void)snprintf(mode, sizeof mode, "--get=%zu", size_max);
+    status = call_run(&call, mode, name, ret_refusal);
+    if (status == STATUS_REFUSED && call.exit_status == FETCH_OTHER_SIZE) {
+        return refuse(ret_refusal, REFUSAL_BACKUP_PART, "the destination lacks %s", name);
+    }
+    TRY(status);
+    *ret_fd = fd_take(&call.output);
+    return STATUS_OK;
 }
 
 /* It takes the descriptor over. */
@@ -389,6 +409,7 @@ enum status backup_upload_run(struct backup_upload *upload, struct refusal *ret_
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_REMOVE:
         return call_run(&call, "--remove-backup", name.text, ret_refusal);
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE:
+        return backup_download_run(upload, ret_refusal);
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_CANCEL:
     case _TCCP__VM_BACKUP_STEP_IS_INT_SIZE:
         break;

@@ -26,6 +26,8 @@ struct backup_upload {
     struct view keys;                 /* STORE_KEY_SIZE bytes for each disk, or empty */
     bool (*lasts)(void *argument);    /* Asked a few times a second; false ends the step. */
     void *argument;
+    struct disk_copying *copying;            /* These two are for a restore. */
+    const atomic_uint_least64_t *ordered_ms; /* when its order last came */
 
     /* Another thread may read these two at any time. */
     struct transfer_watch watch;
@@ -40,6 +42,10 @@ struct backup_upload {
 
 /* STATUS_CLOSED: lasts() has ended it. A refusal's detail is for the VM's owners. */
 WARN_UNUSED enum status backup_upload_run(struct backup_upload *upload,
+                                          struct refusal *ret_refusal);
+/* Downloads a file of the VM's directory, of at most `size_max` bytes, into memory. */
+WARN_UNUSED enum status backup_upload_get(struct backup_upload *upload, const char *name,
+                                          size_t size_max, int *ret_fd,
                                           struct refusal *ret_refusal);
 
 #endif

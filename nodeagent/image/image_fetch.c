@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
+#include "nodeagent/disk/disk_control.h"
 #include "nodeagent/storage/disk_disposal.h"
 #include "nodeagent/storage/restore_check.h"
 
@@ -26,6 +27,7 @@ void image_set_close(struct image_set *set)
     fd_close(&set->overlay);
     fd_close(&set->profile);
     disk_handle_close(&set->store);
+    disk_handle_close(&set->tpm_snapshot);
 }
 
 static bool has_persistent_disk(const struct image_order *order)
@@ -143,6 +145,15 @@ static enum status disk_get(const struct image_order *order, struct image_set *s
                           status == STATUS_FULL ? REFUSAL_STORAGE_UNAVAILABLE
                                                 : REFUSAL_DISK_MISSING,
                           "the snapshot cannot be copied: %s", status_text(status));
+        }
+        TRY(status);
+    }
+    if (order->tpm_snapshot != 0) {
+        const enum status status = disk_driver(&place)->open_read_only(
+            &place, order->tpm_snapshot, &set->tpm_snapshot, ret_refusal);
+
+        if (status == STATUS_REFUSED && ret_refusal->code == REFUSAL_DISK_MISSING) {
+            return refuse(ret_refusal, REFUSAL_DISK_MISSING, PHRASE_TPM_UNREADABLE);
         }
         TRY(status);
     }

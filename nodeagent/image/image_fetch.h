@@ -15,11 +15,12 @@ struct image_set {
     int kernel, initrd; /* sealed memory; only with a kernel */
     int disk;           /* only to be read */
     int overlay;
-    int profile;              /* only to be read; see image_order */
-    struct disk_handle store; /* for the disk engine, instead of an overlay */
-    uint64_t image_size;      /* bytes of the boot image, as the guest sees it */
+    int profile;                     /* only to be read; see image_order */
+    struct disk_handle store;        /* for the disk engine, instead of an overlay */
+    uint64_t image_size;             /* bytes of the boot image, as the guest sees it */
+    struct disk_handle tpm_snapshot; /* only to be read; see image_order */
 };
-#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {0}, 0})
+#define IMAGE_SET_NONE ((struct image_set){-1, -1, -1, -1, -1, {0}, 0, {0}})
 void image_set_close(struct image_set *set);
 
 struct image_order {
@@ -45,6 +46,7 @@ struct image_order {
     uint64_t move_generation; /* of the migration that will fill the new files; 0: none */
     uint64_t restore;         /* the snapshot whose files take the disk's place first; 0: none */
     struct disk_copying *restoring; /* of that */
+    uint64_t tpm_snapshot;          /* the snapshot that holds the vTPM; 0: none */
     /* Not NULL: only the kernel profile with this digest is fetched, by location and image_key. */
     const struct digest *profile;
     struct transfer_watch *watch; /* may be NULL */

@@ -145,6 +145,23 @@ static enum status directory_restore(const struct disk_place *place, uint64_t nu
     return files_copy(&directory, number, 0, copying, ret_refusal);
 }
 
+/* The files are new ones, so an earlier writer that still runs cannot spoil them. */
+static enum status directory_rewrite(const struct disk_place *place, storage_fill fill,
+                                     void *argument, UNUSED struct disk_copying *copying,
+                                     struct refusal *ret_refusal)
+{
+    OWN(disk_directory) struct disk_directory directory = disk_directory_of(place);
+    OWN(disk_handle) struct disk_handle handle = {0};
+    struct file_sink files = {.files = &handle};
+
+    TRY(disk_directory_open(&directory, true, ret_refusal));
+    TRY(disk_directory_remove_files(&directory, 0, 0, NULL, ret_refusal));
+    TRY(disk_directory_open_files(&directory, 0, O_RDWR | O_CREAT | O_EXCL, &handle, ret_refusal));
+    TRY(fill(argument, &(struct copy_sink){.argument = &files, .write = file_sink_write}));
+    TRY(file_sink_sync(&files));
+    return disk_directory_sync(&directory, ret_refusal);
+}
+
 /* --- records --- */
 
 /* An agent of an earlier release erases a disk and leaves its label behind. An incoming disk may
@@ -402,6 +419,7 @@ static const struct storage_driver directory_driver = {
     .snapshot = directory_snapshot,
     .check_space = directory_check_space,
     .restore = directory_restore,
+    .rewrite = directory_rewrite,
     .write_record = directory_write_record,
     .read_record = directory_read_record,
     .survey = directory_survey,

@@ -10,6 +10,7 @@
 
 /* Ceph notices after 30 s that a client has died. */
 enum { LOCK_ATTEMPT_COUNT = 45, LOCK_RETRY_MS = 1000 };
+enum { EMPTYING_PATIENCE_MS = 3600 * 1000 };
 
 static const char disk_words[] = "the disk's image";
 static const char snapshot_words[] = "the snapshot";
@@ -192,6 +193,50 @@ static enum status pool_disk_restore(const struct disk_place *place, uint64_t nu
                : outcome_naming_full(error, snapshot_words, ret_refusal);
 }
 
+struct image_sink {
+    struct pool_link *link;
+    struct refusal *refusal;
+};
+
+static enum status image_write(void *argument, enum store_file file, uint64_t offset,
+                               struct view data)
+{
+    const struct image_sink *sink = argument;
+
+    return outcome_naming_full(pool_link_write(sink->link, file, offset, data), disk_words,
+                               sink->refusal);
+}
+
+static enum status pool_disk_rewrite(const struct disk_place *place, storage_fill fill,
+                                     void *argument, struct disk_copying *copying,
+                                     struct refusal *ret_refusal)
+{
+    struct restore_watch watch = {.copying = copying};
+    OWN(pool_session) struct pool_session *session = NULL;
+    const struct pool_image image = image_of(place);
+    struct image_sink sink = {.refusal = ret_refusal};
+
+    TRY(pool_session_begin(place->storage->state, &session, ret_refusal));
+    watch.session = session;
+    sink.link = pool_session_link(session);
+    pool_session_set_interest(session, restore_lasts, &watch);
+    TRY(outcome_naming_full(import_forget(session, &image), disk_words, ret_refusal));
+    TRY(pool_outcome(disk_open(session, place, POOL_REQUEST_OPEN, 0), disk_words, ret_refusal));
+    TRY(pool_outcome(lock_await(session, copying), disk_words, ret_refusal));
+    if (atomic_load(copying->is_cancelled)) {
+        return STATUS_CLOSED;
+    }
+    for (uint32_t file = 0; file < STORE_FILE_COUNT; file++) {
+        struct pool_request request = {
+            .kind = POOL_REQUEST_DISCARD, .file = file, .size = 2 * STORE_SIZE_MAX};
+
+        TRY(outcome_naming_full(
+            pool_link_call(sink.link, &request, (struct view){0}, EMPTYING_PATIENCE_MS, NULL),
+            disk_words, ret_refusal));
+    }
+    return fill(argument, &(struct copy_sink){.argument = &sink, .write = image_write});
+}
+
 /* If a VM has the disk, librbd passes the removal on to that VM's tccp-rbd. */
 static enum status pool_disk_remove_snapshots(const struct disk_place *place, uint64_t bound,
                                               const struct disk_order *kept,
@@ -343,6 +388,7 @@ static const struct storage_driver pool_driver = {
     .snapshot = pool_disk_snapshot,
     .check_space = pool_disk_check_space,
     .restore = pool_disk_restore,
+    .rewrite = pool_disk_rewrite,
     .write_record = pool_disk_write_record,
     .read_record = pool_disk_read_record,
     .import = pool_import,

@@ -65,6 +65,7 @@ struct copy_page {
     struct stored_copy copies[STORED_COPY_PAGE_COUNT];
 };
 
+typedef enum status (*storage_fill)(void *argument, const struct copy_sink *sink);
 typedef void (*storage_on_label)(void *argument, const struct digest *disk, time_t written_s,
                                  struct view record);
 
@@ -119,6 +120,10 @@ struct storage_driver {
     /* Replaces the disk's contents, unless the snapshot is missing. */
     WARN_UNUSED enum status (*restore)(const struct disk_place *place, uint64_t number,
                                        struct disk_copying *copying, struct refusal *ret_refusal);
+    /* Empties the disk, and has `fill` write its new contents, in any order. Its snapshots stay. */
+    WARN_UNUSED enum status (*rewrite)(const struct disk_place *place, storage_fill fill,
+                                       void *argument, struct disk_copying *copying,
+                                       struct refusal *ret_refusal);
     /* Replaces a record whole. STATUS_NOT_FOUND: the disk does not exist. */
     WARN_UNUSED enum status (*write_record)(const struct disk_place *place, enum disk_record record,
                                             struct view content);

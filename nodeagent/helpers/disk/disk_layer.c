@@ -3,6 +3,7 @@
 #include "lib/base/arithmetic.h"
 #include "lib/image/qcow2.h"
 #include "lib/protocol/disk/disk_layer_key.h"
+#include "nodeagent/helpers/disk/disk_tpm.h"
 #include "nodeagent/helpers/disk/disk_variables.h"
 
 #include <inttypes.h>
@@ -33,6 +34,7 @@ struct disk_layer {
     bool may_write;  /* QEMU */
     bool has_run;    /* QEMU was allowed to write at some time */
     bool has_tpm;
+    struct bytes adopted_tpm; /* the vTPM's part of another store, until this one has it */
     struct problem problem;
 };
 
@@ -279,7 +281,48 @@ void disk_layer_add_tpm(struct disk_layer *layer)
 
 enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size)
 {
+    if (layer->adopted_tpm.data) {
+        memcpy(ret_data, layer->adopted_tpm.data, size);
+        return STATUS_OK;
+    }
     return store_read(layer->store, DISK_TPM_OFFSET, ret_data, size);
+}
+
+enum status disk_layer_adopt_tpm(struct disk_layer *layer, const struct store_files *snapshot,
+                                 const struct disk_state *state, struct refusal *ret_refusal)
+{
+    const struct store_config config = {
+        .files = *snapshot, .key = secret_view(&layer->key), .remembered = *state};
+    OWN(store) struct store *store = NULL;
+    OWN(bytes) struct bytes record = {0};
+    struct disk_state found;
+    enum status status;
+
+    if (layer->writer != 0) {
+        return STATUS_CONFLICT;
+    }
+    TRY(bytes_new(DISK_TPM_RECORD_SIZE_MAX, &record));
+    status = store_open(&config, &store, &found, ret_refusal);
+    if (status == STATUS_OK) {
+        status = store_read(store, DISK_TPM_OFFSET, record.data, record.size);
+    }
+    if (status == STATUS_REFUSED || status == STATUS_UNTRUSTED) {
+        return refuse(ret_refusal, REFUSAL_DISK_CHANGED, PHRASE_TPM_UNREADABLE);
+    }
+    TRY(status);
+    bytes_free(&layer->adopted_tpm);
+    layer->adopted_tpm = TAKE(record);
+    return STATUS_OK;
+}
+
+static enum status adopted_tpm_write(struct disk_layer *layer)
+{
+    if (layer->adopted_tpm.data) {
+        TRY(store_write(layer->store, DISK_TPM_OFFSET, bytes_view(&layer->adopted_tpm)));
+        TRY(store_flush(layer->store));
+        bytes_free(&layer->adopted_tpm);
+    }
+    return STATUS_OK;
 }
 
 enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data)
@@ -351,6 +394,7 @@ void disk_layer_free(struct disk_layer *layer)
     if (layer) {
         store_free(layer->store);
         bytes_free(&layer->empty_image);
+        bytes_free(&layer->adopted_tpm);
         disk_variables_free(&layer->variables);
         secret_free(&layer->key);
         free(layer);
@@ -428,6 +472,7 @@ static enum status run_do(struct disk_layer *layer, const struct disk_state *com
     } else if (layer->is_closed) {
         TRY(released_go_on(layer, reply));
     }
+    TRY(adopted_tpm_write(layer));
     return empty_image_write(layer);
 }
 

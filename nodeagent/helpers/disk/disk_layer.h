@@ -59,6 +59,12 @@ void disk_layer_add_tpm(struct disk_layer *layer);
  * it is dropped before the first run (disk_tpm.h). */
 WARN_UNUSED enum status disk_layer_read_tpm(struct disk_layer *layer, void *ret_data, size_t size);
 WARN_UNUSED enum status disk_layer_write_tpm(struct disk_layer *layer, struct view data);
+/* Replaces the vTPM's state by that in a snapshot of the same disk. Reads see it at once, and the
+ * first run writes it durably before anything else. REFUSAL_DISK_CHANGED. */
+WARN_UNUSED enum status disk_layer_adopt_tpm(struct disk_layer *layer,
+                                             const struct store_files *snapshot,
+                                             const struct disk_state *state,
+                                             struct refusal *ret_refusal);
 /* Whether it has run before, and may not write now. */
 bool disk_layer_is_on_hold(const struct disk_layer *layer);
 

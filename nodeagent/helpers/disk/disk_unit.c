@@ -7,6 +7,7 @@
 #include "nodeagent/helpers/disk/disk_layer.h"
 #include "nodeagent/helpers/disk/disk_memory.h"
 #include "nodeagent/helpers/disk/disk_tpm.h"
+#include "nodeagent/storage/disk_reader.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -301,6 +302,26 @@ static enum status cut_do(struct disk_unit *unit, struct disk_reply *reply)
     return STATUS_OK;
 }
 
+static enum status nothing_sync(UNUSED void *argument, UNUSED enum store_file file)
+{
+    return STATUS_OK;
+}
+
+static enum status tpm_adopt(struct disk_unit *unit, const struct disk_request *request,
+                             const int *fds, struct refusal *ret_refusal)
+{
+    struct disk_handle snapshot = disk_handle_received(fds);
+    OWN(disk_reader) struct disk_reader *reader = NULL;
+
+    TRY(disk_reader_new(&snapshot, &reader));
+    TRY(disk_layer_adopt_tpm(
+        unit->layer,
+        &(struct store_files){.read = disk_reader_read, .sync = nothing_sync, .argument = reader},
+        &request->state, ret_refusal));
+    disk_handle_close(&snapshot);
+    return STATUS_OK;
+}
+
 static enum status tpm_begin(struct disk_unit *unit, struct view secret,
                              struct refusal *ret_refusal)
 {
@@ -334,6 +355,8 @@ enum status disk_unit_do(struct disk_unit *unit, const struct disk_request *requ
     case DISK_REQUEST_SEND:
     case DISK_REQUEST_RECEIVE:
         return copy_begin(unit, request, fds);
+    case DISK_REQUEST_ADOPT_TPM:
+        return tpm_adopt(unit, request, fds, &reply->refusal);
     case DISK_REQUEST_TPM:
         return tpm_begin(unit, request->key, &reply->refusal);
     case DISK_REQUEST_MEMORY_RESERVE:

@@ -186,6 +186,13 @@ static enum status input_send(struct store_link *link, struct refusal *ret_refus
                        &was_sent, ret_refusal);
 }
 
+static enum status output_append(void *argument, struct view data)
+{
+    const struct store_link *link = argument;
+
+    return fd_write_all(link->order->fd, data) ? STATUS_OK : STATUS_NO_MEMORY;
+}
+
 static enum status backup_remove(struct store_link *link, struct refusal *ret_refusal)
 {
     char manifest[sizeof(struct object_path) + OBJECT_NAME_SIZE];
@@ -244,6 +251,9 @@ static enum status mode_run(struct store_link *link, enum backup_mode mode, uint
         return objects_check(link, ret_refusal);
     case BACKUP_MODE_PUT:
         return input_send(link, ret_refusal);
+    case BACKUP_MODE_GET:
+        return objects_get_rest(link->objects, link->order->name, 0,
+                                &(struct object_sink){number, output_append, link}, ret_refusal);
     case BACKUP_MODE_HAS:
         return object_check(link, link->order->name, &(struct fetch_expected){.size = number},
                             ret_refusal);

@@ -10,6 +10,7 @@ enum backup_mode {
     BACKUP_MODE_CHANGES, /* `number` is the last write that the earlier backups hold. */
     BACKUP_MODE_PARTS,
     BACKUP_MODE_PUT,
+    BACKUP_MODE_GET, /* It writes the file itself, of at most `number` bytes. */
     BACKUP_MODE_CHECK,
     BACKUP_MODE_HAS, /* `number` is the size, or 0 for any. */
     BACKUP_MODE_REMOVE,

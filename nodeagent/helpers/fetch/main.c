@@ -39,6 +39,7 @@ static const struct argp_option option_list[] = {
     {"parts", 'A', NULL, 0, "Instead, upload the parts that tccp-disk packs as NAME.0 ...", 0},
     {"check", 'K', NULL, 0, "Instead, check that a list of files is in the directory NAME", 0},
     {"put", 'P', NULL, 0, "Instead, upload a file of a backup as NAME", 0},
+    {"get", 'G', "BYTES", 0, "Instead, download a file of a backup of at most this size", 0},
     {"has", 'H', "BYTES", 0, "Instead, check that NAME exists, and has this size unless it is 0",
      0},
     {"remove-backup", 'R', NULL, 0, "Instead, remove the backup NAME", 0},
@@ -92,6 +93,10 @@ static error_t option_parse(int key, char *value, struct argp_state *state)
     case 'C':
     case 'H':
         backup_choose(state, key == 'C' ? BACKUP_MODE_CHANGES : BACKUP_MODE_HAS, value);
+        return 0;
+    case 'G':
+        backup_choose(state, BACKUP_MODE_GET, value);
+        order->size = job->backup_number;
         return 0;
     case 'A':
     case 'K':

@@ -179,14 +179,22 @@ TEST(every_pair_of_jobs_on_one_disk_has_its_rule)
 {
     /* The columns are the kinds of an order with a higher number, in the order of the enum. */
     static const char *const expected[DISK_JOB_KIND_COUNT] = {
-        [DISK_JOB_ERASE] = "wwwwwww........",         [DISK_JOB_COLLECT] = "wwwwwww........",
-        [DISK_JOB_MAKE_FILES] = "wwwwwww........",    [DISK_JOB_SNAPSHOT] = "CCCCwCC........",
-        [DISK_JOB_POOL_MOVE] = "CwCCCCC........",     [DISK_JOB_TRANSFER] = "CCCCCCC........",
-        [DISK_JOB_CLAIM] = "...............",         [DISK_JOB_EXPORT] = ".......Cw......",
-        [DISK_JOB_REMOVE_EXPORT] = ".......ww......", [DISK_JOB_SWEEP] = ".........w.....",
-        [DISK_JOB_UPLOAD] = "..........Cw...",        [DISK_JOB_REMOVE_UPLOAD] = "..........ww...",
-        [DISK_JOB_BACKUP] = "............CC.",        [DISK_JOB_BACKUP_STEP] = "............CC.",
-        [DISK_JOB_REQUEST] = "...............",
+        [DISK_JOB_ERASE] = "wwwwwww.........",
+        [DISK_JOB_COLLECT] = "wwwwwww.........",
+        [DISK_JOB_MAKE_FILES] = "wwwwwww.........",
+        [DISK_JOB_SNAPSHOT] = "CCCCwCC.........",
+        [DISK_JOB_POOL_MOVE] = "CwCCCCC.........",
+        [DISK_JOB_TRANSFER] = "CCCCCCC.........",
+        [DISK_JOB_CLAIM] = "................",
+        [DISK_JOB_EXPORT] = ".......Cw.......",
+        [DISK_JOB_REMOVE_EXPORT] = ".......ww.......",
+        [DISK_JOB_SWEEP] = ".........w......",
+        [DISK_JOB_UPLOAD] = "..........Cw....",
+        [DISK_JOB_REMOVE_UPLOAD] = "..........ww....",
+        [DISK_JOB_BACKUP] = "............CC..",
+        [DISK_JOB_BACKUP_STEP] = "............CC..",
+        [DISK_JOB_REQUEST] = "................",
+        [DISK_JOB_RESTORE] = "C..CC.C.....C..C",
     };
 
     for (enum disk_job_kind job = 0; job < DISK_JOB_KIND_COUNT; job++) {
