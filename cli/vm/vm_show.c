@@ -158,6 +158,7 @@ static const struct answer_rule vm_rules[] = {
     {"rekey_peer", .show = SHOW_IF_SET},
     {"rekey_was_running", .show = SHOW_NEVER},
     {"origin", .show = SHOW_NEVER},
+    {"backup_problem", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
     {"signed_labels", .show = SHOW_NEVER},
     {"restart_pending", .show = SHOW_NEVER},
@@ -300,6 +301,8 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     }
     if (vm->backup_overdue) {
         remark_prepend(object, "backup overdue");
+    } else if (*vm->backup_problem) {
+        remark_prepend(object, "backups need attention");
     }
     if (vm->rekey_phase != 0) {
         remark_prepend(object, "rekey unfinished: see `tccpctl vm rekey --help`");

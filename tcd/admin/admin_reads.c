@@ -84,11 +84,16 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
 {
     const struct guest_condition condition =
         guest_control_condition(session->admin->reconciler->guests, vm);
+    const struct moment now = consensus_now(session->admin->consensus);
+    const enum backup_problem problem =
+        vm_backups_trouble(admin_registry(session->admin), vm, now).problem;
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
     reply->vms_firewall_partial += vm->recall.is_firewall_partial && vm->state != VM_DELETED;
-    reply->vms_backup_overdue += vm_backups_are_overdue(vm, time_wall_s());
+    reply->vms_backup_overdue += vm_backups_are_overdue(vm, now);
+    reply->vms_backup_blocked += backup_problem_blocks(problem);
+    reply->vms_backup_failed += problem == BACKUP_FAILED;
     admin_disk_count(survey, vm, reply);
     admin_health_count(vm, reply);
 }
@@ -237,6 +242,7 @@ static void status_answer(struct admin_call *call, const struct vm_tally *tally)
     reply.for_customer = call->session->caller == CALLER_CUSTOMER;
     reply.version = protobuf_string(PACKAGE_VERSION);
     reply.now_s = time_wall_s();
+    reply.date_changed_at_s = registry_date_fell_at_s(registry);
     count_nodes(admin, &reply);
     if (call->session->caller != CALLER_CUSTOMER) {
         count_low_disks(admin, &reply);

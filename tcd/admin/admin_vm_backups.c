@@ -1,10 +1,11 @@
 /* An owner's requests about a VM's incremental backups (tcd/core/disk/vm_backups.h). */
 #include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
-#include "lib/transport/timer.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 #include "tcd/admin/admin_list.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/disk/backup_places.h"
+#include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/reconcile/disk/backup_jobs.h"
 #include "tcd/reconcile/disk/backup_orders.h"
@@ -13,6 +14,11 @@ static const struct vm *vm_find_for_backups(struct admin_call *call, ProtobufCBi
 {
     return admin_has_level(call, LEVEL_VM_BACKUPS, "incremental backups") ? admin_find_vm(call, id)
                                                                           : NULL;
+}
+
+static bool has_retention(const struct admin *admin)
+{
+    return registry_level(admin_registry(admin)) >= LEVEL_STEADY_CLOCK;
 }
 
 void admin_vm_backup_schedule(struct admin_call *call)
@@ -34,10 +40,13 @@ void admin_vm_backup_schedule(struct admin_call *call)
         return;
     }
     if (given) {
-        *plan = (struct backup_plan){.interval_s = given->interval_s,
-                                     .offset_s = given->offset_s,
-                                     .keep = given->keep,
-                                     .full_every = given->full_every};
+        *plan = backup_plan_of_message(given);
+        /* A client of release 0.4 does not know these, and must not drop them. */
+        if (!call->request->vm_backup_schedule->sets_periods) {
+            memcpy(plan->keep_periods, vm->backups.plan.keep_periods, sizeof plan->keep_periods);
+        }
+        command.backup.deletes_at_once = call->request->vm_backup_schedule->deletes_at_once &&
+                                         has_retention(call->session->admin);
         command.backup.destination = protobuf_view(given->destination);
         command.backup.keeps_destination = call->request->vm_backup_schedule->keeps_destination;
         if (!message_digest(given->place, &plan->place) || !backup_plan_is_valid(plan) ||
@@ -65,10 +74,15 @@ static void schedule_describe(const struct admin *admin, const struct vm *vm,
                               Tccp__VmBackups *reply)
 {
     const struct vm_backups *backups = &vm->backups;
-    const uint64_t now_s = time_wall_s(), due_s = vm_backups_due_s(vm);
+    const struct moment now = consensus_now(admin->consensus);
+    const struct backup_trouble trouble = vm_backups_trouble(admin_registry(admin), vm, now);
+    const uint64_t due_s = vm_backups_due_s(vm, now);
 
-    reply->due_s = due_s == BACKUP_NEVER ? 0 : due_s ?: now_s;
-    reply->overdue = vm_backups_are_overdue(vm, now_s);
+    reply->due_s = due_s == BACKUP_NEVER ? 0 : due_s ?: now.date_s;
+    reply->overdue = vm_backups_are_overdue(vm, now);
+    reply->problem = trouble.problem;
+    reply->problem_detail = protobuf_string(trouble.detail);
+    reply->has_retention = has_retention(admin);
     reply->requested = backups->requested;
     reply->answered = backups->answered;
     reply->failure = protobuf_string(backups->failure);
@@ -80,10 +94,41 @@ static void schedule_describe(const struct admin *admin, const struct vm *vm,
 
         reply->uploaded_size = progress.uploaded_size;
         reply->waits_for = protobuf_string(progress.waits_for);
-    } else if (due_s <= now_s ||
-               (vm_backups_are_planned(vm) && !vm_is_owned_by(vm, &backups->chosen_by))) {
+    } else if (due_s <= now.date_s || backup_places_obstacle(vm)) {
         /* The other obstacles may pass by themselves before the next backup is due. */
         reply->waits_for = protobuf_string(vm_backups_obstacle(admin_registry(admin), vm) ?: "");
+    }
+}
+
+/* The reasons are those under the plan that the request asks about, or else under the VM's own. */
+static void entries_describe(const struct admin_call *call, const struct vm_backups *backups,
+                             Tccp__VmBackupEntry **entries)
+{
+    const struct admin *admin = call->session->admin;
+    const Tccp__VmBackupPlan *asked = call->request->vm_backups_get->plan;
+    const struct backup_plan plan = asked ? backup_plan_of_message(asked) : backups->plan;
+    const struct moment now = consensus_now(admin->consensus);
+    const struct backup_reasons reasons =
+        backup_retention_decide(backups, &plan, has_retention(admin) ? now.steady_s : 0);
+    uint64_t dates_s[CORE_BACKUP_COUNT_MAX], until_s = 0;
+
+    backup_dates_find(backups, now, dates_s);
+    for (unsigned i = backups->kept_count; i-- > 0;) {
+        const struct kept_backup *backup = &backups->kept[i];
+        Tccp__VmBackupEntry *entry = entries[i];
+
+        tccp__vm_backup_entry__init(entry);
+        entry->time_s = backup->time_s;
+        entry->stored_size = backup->stored_size;
+        entry->is_full = backup->is_full;
+        entry->is_authenticated = backup->is_authenticated;
+        entry->is_damaged = backup->is_damaged;
+        entry->taken_at_s = dates_s[i];
+        entry->reasons = reasons.of[i];
+        until_s = max_u64(until_s, backup->spared_until_s);
+        entry->expires_at_s =
+            reasons.of[i] == BACKUP_KEPT_SPARED ? moment_date_of(now, until_s) : 0;
+        until_s = backup->is_full ? 0 : until_s;
     }
 }
 
@@ -143,20 +188,16 @@ static void backups_answer(struct admin_call *call, const struct vm *vm,
     plan.interval_s = backups->plan.interval_s;
     plan.offset_s = backups->plan.offset_s;
     plan.keep = backups->plan.keep;
+    plan.keep_daily = backups->plan.keep_periods[BACKUP_DAILY];
+    plan.keep_weekly = backups->plan.keep_periods[BACKUP_WEEKLY];
+    plan.keep_monthly = backups->plan.keep_periods[BACKUP_MONTHLY];
     plan.full_every = backups->plan.full_every;
     plan.place = protobuf_data(digest_view(&backups->plan.place));
     plan.destination = protobuf_data(bytes_view(&backups->destination));
     reply.plan = &plan;
     reply.directory = directory.text;
     reply.kept = (Tccp__VmBackupEntry **)kept->pointers;
-    for (; reply.n_kept < backups->kept_count; reply.n_kept++) {
-        Tccp__VmBackupEntry *entry = reply.kept[reply.n_kept];
-
-        tccp__vm_backup_entry__init(entry);
-        entry->time_s = backups->kept[reply.n_kept].time_s;
-        entry->stored_size = backups->kept[reply.n_kept].stored_size;
-        entry->is_full = backups->kept[reply.n_kept].is_full;
-    }
+    entries_describe(call, backups, reply.kept);
     reply.expired = expired;
     for (; reply.n_expired < backups->expired_count; reply.n_expired++) {
         expired[reply.n_expired] = backups->expired[reply.n_expired].time_s;

@@ -11,6 +11,7 @@
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/lost_history.h"
 #include "tcd/core/cluster/rotation.h"
+#include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/index.h"
 #include "tcd/core/tenant/owner_lists.h"
@@ -59,6 +60,7 @@ static const char *suspension_word(const struct vm *vm)
 static void fill_guest(const struct admin_call *call, struct disk_survey *survey,
                        Tccp__VmStatus *item, const struct vm *vm, void **cards)
 {
+    const struct moment now = consensus_now(survey->session->admin->consensus);
     const struct admin_session *session = call->session;
     const struct guest_condition condition =
         guest_control_condition(session->admin->reconciler->guests, vm);
@@ -91,11 +93,16 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->network_problem = protobuf_string(condition.problem);
     item->boot_condition = protobuf_string(condition.boot ?: "");
     if (vm->backups.kept_count > 0) {
-        item->backed_up_at_s = vm->backups.kept[vm->backups.kept_count - 1].time_s;
+        uint64_t dates_s[CORE_BACKUP_COUNT_MAX];
+
+        backup_dates_find(&vm->backups, now, dates_s);
+        item->backed_up_at_s = dates_s[vm->backups.kept_count - 1];
     }
-    item->backup_overdue = vm_backups_are_overdue(vm, time_wall_s());
+    item->backup_overdue = vm_backups_are_overdue(vm, now);
+    item->backup_problem =
+        protobuf_string(vm_backups_trouble(admin_registry(survey->session->admin), vm, now).detail);
     admin_disk_fill(survey, vm, item);
-    admin_health_fill(vm, consensus_now(survey->session->admin->consensus), item);
+    admin_health_fill(vm, now, item);
     if (vm_is_owned_by(vm, &guest->traits.second_key)) {
         item->second_key = protobuf_data(digest_view(&guest->traits.second_key));
     }

@@ -608,6 +608,15 @@ struct moment registry_now(const struct registry *registry)
                : (struct moment){registry->time_s, registry->time_s};
 }
 
+uint64_t registry_date_fell_at_s(const struct registry *registry)
+{
+    const struct state_clock *clock = &registry->clock;
+
+    return clock->fell_at_s != 0 && clock->now.steady_s < clock->fell_at_s + 86400
+               ? moment_date_of(clock->now, clock->fell_at_s)
+               : 0;
+}
+
 uint64_t registry_tombstone_horizon_s(const struct registry *registry)
 {
     return registry->tombstone_horizon_s;

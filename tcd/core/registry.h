@@ -74,6 +74,8 @@ struct digest registry_digest(const struct registry *registry);
 uint64_t registry_time_s(const struct registry *registry);
 /* The clocks as of the latest command. A leader that is not applying one uses consensus_now(). */
 struct moment registry_now(const struct registry *registry);
+/* When the date last went back or stood still, or 0 if it has not for a day. */
+uint64_t registry_date_fell_at_s(const struct registry *registry);
 /* Tickets that expired before are refused: the tombstones of their VMs are gone. */
 uint64_t registry_tombstone_horizon_s(const struct registry *registry);
 /* The audit log's size and peaks. */

@@ -43,6 +43,10 @@ check_PROGRAMS += tests/property/test_intervals_property
 TESTS += tests/property/test_intervals_property
 tests_property_test_intervals_property_LDADD = $(LINK_HEALTH) $(LINK_TEST)
 
+check_PROGRAMS += tests/property/test_retention_property
+TESTS += tests/property/test_retention_property
+tests_property_test_retention_property_LDADD = $(LINK_CORE_TEST)
+
 check_PROGRAMS += tests/property/test_scan_property
 TESTS += tests/property/test_scan_property
 tests_property_test_scan_property_LDADD = $(LINK_TOY_GUEST) $(LINK_TEST)

@@ -8,19 +8,21 @@
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/client/vm/vm_wait.h"
+#include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdio.h>
 
-enum { DAY_S = 86400, BACKUPS_LEVEL = 8 };
+enum { DAY_S = 86400, BACKUPS_LEVEL = 8, PERIODS_LEVEL = 9, NAMED_COUNT_MAX = 8 };
 
-enum exit_code backup_status_ask(struct client_session *session, const struct digest *vm,
-                                 Tccp__AdminResponse **ret_response)
+static enum exit_code status_ask(struct client_session *session, const struct digest *vm,
+                                 Tccp__VmBackupPlan *preview, Tccp__AdminResponse **ret_response)
 {
     static const char what[] = "ask for the VM's backups";
     Tccp__VmBackupsGet request = TCCP__VM_BACKUPS_GET__INIT;
     const Tccp__VmBackups *status;
 
     request.vm = protobuf_data(digest_view(vm));
+    request.plan = preview;
     request.all_places = true;
     CLIENT_TRY(
         session_ask_if_known(session, what, ADMIN_REQUEST(vm_backups_get, &request), ret_response));
@@ -46,6 +48,12 @@ enum exit_code backup_store_open(struct client_session *session, struct backup_l
                              "the backups are in the image store, but the leader names none");
 }
 
+enum exit_code backup_status_ask(struct client_session *session, const struct digest *vm,
+                                 Tccp__AdminResponse **ret_response)
+{
+    return status_ask(session, vm, NULL, ret_response);
+}
+
 enum exit_code backup_plan_open(struct client_session *session, const struct owned_vm *vm,
                                 const Tccp__VmBackups *status, struct backup_location *location)
 {
@@ -61,21 +69,34 @@ enum exit_code backup_plan_open(struct client_session *session, const struct own
     return backup_location_open_bucket(client, &destination, location);
 }
 
-/* --- the plan --- */
-
-static enum exit_code plan_send(struct client_session *session, const struct digest *vm,
-                                Tccp__VmBackupPlan *plan, bool keeps_destination)
+struct phrase backup_problem_hint(const struct client_context *client, const char *name,
+                                  uint32_t problem)
 {
-    Tccp__VmBackupSchedule request = TCCP__VM_BACKUP_SCHEDULE__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const struct phrase vm = phrase_of("%s", scoped_name_of(client, name).text);
 
-    request.vm = protobuf_data(digest_view(vm));
-    request.plan = plan;
-    request.keeps_destination = keeps_destination;
-    session_begin_anew(session);
-    return session_ask(session, SESSION_CHANGE, "change the schedule of backups",
-                       ADMIN_REQUEST(vm_backup_schedule, &request), &response);
+    switch ((enum backup_problem)problem) {
+    case BACKUP_NEEDS_DESTINATION:
+        return phrase_of("run `tccpctl vm backup schedule %s` with --to URL and the bucket's "
+                         "options, or with --to image-store",
+                         vm.text);
+    case BACKUP_NEEDS_POLICY:
+        return phrase_of("ask the operator for a node that satisfies `tccpctl vm policy show %s`",
+                         vm.text);
+    case BACKUP_NEEDS_UPGRADE:
+        return phrase_of("ask the operator to upgrade the VM's node");
+    case BACKUP_NEEDS_START:
+        return phrase_of("`tccpctl vm start %s` lets the backups continue", vm.text);
+    case BACKUP_FAILED:
+        return phrase_of("`tccpctl vm backup create %s --wait` tries again now", vm.text);
+    case BACKUP_CURRENT:
+    case BACKUP_OVERDUE:
+    case BACKUP_PROBLEM_COUNT:
+        break;
+    }
+    return phrase_of("ask the operator if this persists");
 }
+
+/* --- the plan --- */
 
 enum exit_code backup_schedule_forget(struct client_session *session, const struct digest *vm,
                                       struct view earlier_place)
@@ -89,12 +110,21 @@ enum exit_code backup_schedule_forget(struct client_session *session, const stru
                        ADMIN_REQUEST(vm_backup_schedule, &request), &response);
 }
 
+static uint32_t period_of(const struct schedule_change *change, enum backup_period period,
+                          uint32_t former)
+{
+    return change->has_periods[period] ? change->keep_periods[period] : former;
+}
+
 static enum exit_code times_apply(const struct client_context *client,
                                   const struct schedule_change *change, Tccp__VmBackupPlan *plan)
 {
     const uint32_t former_s = plan->interval_s;
 
     plan->keep = change->keep ?: plan->keep ?: BACKUP_KEEP_DEFAULT;
+    plan->keep_daily = period_of(change, BACKUP_DAILY, plan->keep_daily);
+    plan->keep_weekly = period_of(change, BACKUP_WEEKLY, plan->keep_weekly);
+    plan->keep_monthly = period_of(change, BACKUP_MONTHLY, plan->keep_monthly);
     plan->full_every = change->full_every ?: plan->full_every ?: BACKUP_FULL_EVERY_DEFAULT;
     plan->interval_s =
         change->turns_off ? 0 : change->interval_s ?: former_s ?: change->has_time_of_day ? DAY_S : 0;
@@ -111,6 +141,73 @@ static enum exit_code times_apply(const struct client_context *client,
         plan->offset_s = (uint32_t)(now_s() % plan->interval_s);
     }
     return EXIT_DONE;
+}
+
+static enum exit_code periods_check(struct client_session *session, const Tccp__VmBackupPlan *plan)
+{
+    const struct backup_plan times = backup_plan_of_message(plan);
+
+    if (backup_plan_size(&times) > BACKUP_KEEP_MAX) {
+        return client_fail_usage(session_context(session),
+                                 "that would keep about %llu backups with the increments that they "
+                                 "need, but %d is the limit: keep fewer, or lower --full-every",
+                                 (unsigned long long)backup_plan_size(&times), BACKUP_KEEP_MAX);
+    }
+    return backup_plan_size(&times) > times.keep
+               ? session_require_level(session, "change the schedule of backups", PERIODS_LEVEL,
+                                       "daily, weekly and monthly backups need",
+                                       "ask the operator to upgrade the coordinator")
+               : EXIT_DONE;
+}
+
+/* Names the backups that the plan would drop, or returns an empty text. */
+static struct phrase dropped_show(const Tccp__VmBackups *former, const Tccp__VmBackups *preview,
+                                  uint32_t keep)
+{
+    struct phrase names = {""};
+    size_t count = 0;
+
+    /* An earlier release gives no reasons, and keeps at least the last one. */
+    if (preview->n_kept > 0 && preview->kept[preview->n_kept - 1]->reasons == 0) {
+        return keep < former->plan->keep && keep < preview->n_kept
+                   ? phrase_of("the chains before the last %u backups", keep)
+                   : names;
+    }
+    for (size_t i = 0; i < preview->n_kept; i++) {
+        if ((preview->kept[i]->reasons & ~BACKUP_KEPT_SPARED) == 0 && count++ < NAMED_COUNT_MAX) {
+            names = phrase_of("%s%s%s", names.text, count > 1 ? ", " : "",
+                              backup_name_of(preview->kept[i]->time_s).text);
+        }
+    }
+    return count > NAMED_COUNT_MAX
+               ? phrase_of("%s and %zu later ones", names.text, count - NAMED_COUNT_MAX)
+               : names;
+}
+
+static enum exit_code deletions_announce(struct client_session *session, const struct owned_vm *vm,
+                                         const struct schedule_change *change,
+                                         const Tccp__VmBackups *former,
+                                         Tccp__VmBackupSchedule *request)
+{
+    OWN(admin_response) Tccp__AdminResponse *preview = NULL;
+    struct phrase dropped;
+    bool waits;
+
+    if (former->n_kept == 0) {
+        return EXIT_DONE;
+    }
+    session_restart_timeout(session);
+    CLIENT_TRY(status_ask(session, &vm->id, request->plan, &preview));
+    dropped = dropped_show(former, preview->vm_backups, request->plan->keep);
+    if (!*dropped.text) {
+        return EXIT_DONE;
+    }
+    waits = !change->confirm && preview->vm_backups->has_retention;
+    client_alert(session_context(session), "backups-dropped",
+                 "this schedule deletes backups of %s: %s%s", vm->name, dropped.text,
+                 waits ? "; they stay for a day, and setting the old values again saves them" : "");
+    request->deletes_at_once = change->confirm != NULL;
+    return change->confirm ? change->confirm(change->argument) : EXIT_DONE;
 }
 
 static enum exit_code image_store_choose(struct client_session *session, const struct owned_vm *vm,
@@ -142,7 +239,8 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
     OWN(bytes) struct bytes box = {0};
     const Tccp__VmBackups *former;
     struct digest place;
-    bool keeps_destination;
+    Tccp__VmBackupSchedule request = TCCP__VM_BACKUP_SCHEDULE__INIT;
+    OWN(admin_response) Tccp__AdminResponse *done = NULL;
 
     CLIENT_TRY(vm_lasting_check(client, "back up the VM", vm->status));
     CLIENT_TRY(backup_status_ask(session, &vm->id, &response));
@@ -151,20 +249,30 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
         plan = *former->plan;
     }
     CLIENT_TRY(times_apply(client, change, &plan));
-    keeps_destination = former->plan && !change->bucket && !change->to_image_store;
-    if (!keeps_destination) {
+    CLIENT_TRY(periods_check(session, &plan));
+    request.vm = protobuf_data(digest_view(&vm->id));
+    request.plan = &plan;
+    request.sets_periods = true;
+    if (change->is_dry_run) {
+        return deletions_announce(session, vm, change, former, &request);
+    }
+    request.keeps_destination = former->plan && !change->bucket && !change->to_image_store;
+    if (!request.keeps_destination) {
         CLIENT_TRY(change->bucket ? bucket_choose(client, vm, change->bucket, &place, &box)
                                   : image_store_choose(session, vm, &place));
         plan.place = protobuf_data(digest_view(&place));
         plan.destination = protobuf_data(bytes_view(&box));
     }
-    if (!keeps_destination && former->plan) {
+    if (!request.keeps_destination && former->plan) {
         CLIENT_TRY(backup_history_check_move(session, vm, former, &plan));
     }
     if (!former->plan && vm->status->vtpm) {
         vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);
     }
-    return plan_send(session, &vm->id, &plan, keeps_destination);
+    CLIENT_TRY(deletions_announce(session, vm, change, former, &request));
+    session_begin_anew(session);
+    return session_ask(session, SESSION_CHANGE, "change the schedule of backups",
+                       ADMIN_REQUEST(vm_backup_schedule, &request), &done);
 }
 
 /* --- one more --- */
@@ -199,6 +307,12 @@ static enum exit_code backup_look(void *argument, UNUSED const Tccp__VmStatus *l
                            "the backup of %s has failed: %s", wait->vm->name,
                            *status->failure ? status->failure
                                             : "its destination was changed meanwhile");
+    }
+    if (!*ret_is_over && status->running_s == 0 && backup_problem_blocks(status->problem)) {
+        progress_hide(&wait->progress);
+        return client_fail(
+            client, EXIT_FAILED, backup_problem_hint(client, wait->vm->name, status->problem).text,
+            "the backup of %s cannot begin: %s", wait->vm->name, status->problem_detail);
     }
     if (*status->waits_for && strcmp(status->waits_for, wait->waits_for.text) != 0) {
         client_note(client, "the backup is waiting: %s", status->waits_for);

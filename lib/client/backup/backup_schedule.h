@@ -17,14 +17,31 @@ enum exit_code backup_store_open(struct client_session *session, struct backup_l
 enum exit_code backup_plan_open(struct client_session *session, const struct owned_vm *vm,
                                 const Tccp__VmBackups *status, struct backup_location *location);
 
+/* A coordinator of an earlier release gives only the backup's name. */
+static inline uint64_t backup_taken_at_s(const Tccp__VmBackupEntry *entry)
+{
+    return entry->taken_at_s ?: entry->time_s;
+}
+
+/* What to do about an enum backup_problem of the VM of that name. */
+struct phrase backup_problem_hint(const struct client_context *client, const char *name,
+                                  uint32_t problem);
+
 /* What is zero stays as it is, or gets its default in a new plan. */
 struct schedule_change {
     uint32_t interval_s, keep, full_every;
+    uint32_t keep_periods[BACKUP_PERIOD_COUNT];
+    bool has_periods[BACKUP_PERIOD_COUNT]; /* Then zero is a value too. */
     bool turns_off;
     bool has_time_of_day;
     uint32_t time_of_day_s; /* UTC */
     bool to_image_store;
     const struct bucket_options *bucket;
+    /* Asks whether the backups that the change drops are to be deleted at once, and fails if the
+     * change is not wanted. Without it, they are deleted after a day. */
+    enum exit_code (*confirm)(const void *argument);
+    const void *argument;
+    bool is_dry_run; /* Only those backups are named. */
 };
 enum exit_code backup_schedule_set(struct client_session *session, const struct owned_vm *vm,
                                    const struct schedule_change *change);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 /* Nobody can log in to a closed host. */
+#define BACKUP_REMEDY "`tccpctl vm list` names them, and `tccpctl vm backup schedule NAME` says why"
 #define OR_HOST_LOG " (for a closed host, `tccpctl host log HOST`)"
 #define OR_HOST_STATUS " (for a closed host, see `tccpctl host status HOST`)"
 #define OR_RELAY " (for a closed one, with --addr relay:HOST)"
@@ -221,6 +222,12 @@ static void look_at_members(const struct finder *finder, const Tccp__MembersRepl
             "`tccpctl audit prune FILE` with a new export gives them up",
             "no member that answers has some entries of the audit log (%llu)",
             (unsigned long long)members->audit_lost);
+    }
+    if (finder->status->date_changed_at_s) {
+        tell(finder, PROBLEM_DATE_WENT_BACK, "",
+             "check each member's clock with `timedatectl`" OR_HOST_STATUS
+             "; this is reported for a day",
+             "the coordinator's date went back or stood still, so it was or is wrong");
     }
     if (members->clocks_differ) {
         tell(finder, PROBLEM_CLOCKS_DIFFER, "",
@@ -533,9 +540,17 @@ static void look_at_disks(const struct finder *finder)
              "node revoke NAME` one that is gone for good",
              "removed disks cannot be erased yet (%u)", status->second_disks_not_erased);
     }
+    if (status->vms_backup_blocked) {
+        tell(finder, PROBLEM_VMS_BACKUP_BLOCKED, "", BACKUP_REMEDY,
+             "the backups of VMs have stopped until somebody acts (%u)",
+             status->vms_backup_blocked);
+    }
+    if (status->vms_backup_failed) {
+        tell(finder, PROBLEM_VMS_BACKUP_FAILED, "", BACKUP_REMEDY,
+             "the last backups of VMs have failed (%u)", status->vms_backup_failed);
+    }
     if (status->vms_backup_overdue) {
-        tell(finder, PROBLEM_VMS_BACKUP_OVERDUE, "",
-             "`tccpctl vm list` names them, and `tccpctl vm backup schedule NAME` says why",
+        tell(finder, PROBLEM_VMS_BACKUP_OVERDUE, "", BACKUP_REMEDY,
              "the backups of VMs are overdue (%u)", status->vms_backup_overdue);
     }
     if (status->snapshots_failed) {

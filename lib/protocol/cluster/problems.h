@@ -33,6 +33,7 @@ const char *severity_name(enum severity severity);
     X(BACKUP_OLD, "backup-old", TICKET)                                                            \
     X(CLOCK_WRONG, "clock-wrong", TICKET)                                                          \
     X(CLOCKS_DIFFER, "clocks-differ", TICKET)                                                      \
+    X(DATE_WENT_BACK, "date-went-back", TICKET)                                                    \
     X(DEVELOPMENT, "development", NONE)                                                            \
     X(DISK_FILLING, "disk-filling", TICKET)                                                        \
     X(DISK_LOW, "disk-low", PAGE)                                                                  \
@@ -76,6 +77,8 @@ const char *severity_name(enum severity severity);
     X(SEED_REPLACED, "seed-replaced", PAGE)                                                        \
     X(SNAPSHOTS_FAILED, "snapshots-failed", NONE)                                                  \
     X(TPM_UNAVAILABLE, "tpm-unavailable", TICKET)                                                  \
+    X(VMS_BACKUP_BLOCKED, "vms-backup-blocked", NONE)                                              \
+    X(VMS_BACKUP_FAILED, "vms-backup-failed", NONE)                                                \
     X(VMS_BACKUP_OVERDUE, "vms-backup-overdue", NONE)                                              \
     X(VMS_DISK_REFUSED, "vms-disk-refused", TICKET)                                                \
     X(VMS_DISK_WAITING, "vms-disk-waiting", PAGE)                                                  \

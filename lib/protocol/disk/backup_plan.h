@@ -2,6 +2,7 @@
 #ifndef TCCP_PROTOCOL_BACKUP_PLAN_H
 #define TCCP_PROTOCOL_BACKUP_PLAN_H
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/sha256.h"
 
 /* The disks that a restore in place replaces are kept in snapshots whose name begins with this. */
@@ -45,6 +46,12 @@ enum backup_problem {
     BACKUP_PROBLEM_COUNT
 };
 
+/* No backup can be made until somebody acts. */
+static inline bool backup_problem_blocks(uint32_t problem)
+{
+    return problem != BACKUP_CURRENT && problem != BACKUP_FAILED && problem != BACKUP_OVERDUE;
+}
+
 struct backup_plan {
     uint32_t interval_s; /* 0: only on request */
     uint32_t offset_s;   /* Backups are due when the time modulo the interval is this. */
@@ -55,11 +62,38 @@ struct backup_plan {
     uint32_t keep_periods[BACKUP_PERIOD_COUNT]; /* one backup for each of so many */
 };
 
+/* About how many backups the plan keeps. A period without a full backup costs its increments. */
+static inline uint64_t backup_plan_size(const struct backup_plan *plan)
+{
+    static const uint64_t lengths_s[BACKUP_PERIOD_COUNT] = {86400, 7 * 86400, 31 * 86400};
+    uint64_t size = plan->keep;
+
+    for (enum backup_period period = 0; period < BACKUP_PERIOD_COUNT; period++) {
+        const bool has_full = (uint64_t)plan->interval_s * plan->full_every <= lengths_s[period];
+
+        size += plan->keep_periods[period] *
+                (has_full ? 1 : (lengths_s[period] + plan->interval_s - 1) / plan->interval_s);
+    }
+    return size;
+}
+
+/* Numbers the intervals of a plan that has one. Interval n ends at n * interval_s + offset_s. */
+static inline uint64_t backup_slot(const struct backup_plan *plan, uint64_t date_s)
+{
+    return (date_s + plan->interval_s - plan->offset_s) / plan->interval_s;
+}
+
+/* How much a restart or a delay may take from an interval, by the steady clock. */
+static inline uint64_t backup_slack_s(const struct backup_plan *plan)
+{
+    return min_u64(plan->interval_s / 4, 300);
+}
+
 static inline bool backup_plan_is_valid(const struct backup_plan *plan)
 {
     return (plan->interval_s == 0 || plan->interval_s >= BACKUP_INTERVAL_MIN_S) &&
            plan->interval_s <= BACKUP_INTERVAL_MAX_S && plan->offset_s < (plan->interval_s ?: 1) &&
-           plan->keep > 0 && plan->keep <= BACKUP_KEEP_MAX && plan->full_every > 0 &&
+           plan->keep > 0 && backup_plan_size(plan) <= BACKUP_KEEP_MAX && plan->full_every > 0 &&
            plan->full_every <= BACKUP_FULL_EVERY_MAX && !digest_is_zero(&plan->place);
 }
 

@@ -5,6 +5,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/cluster/recovery.h"
+#include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/disk_erasure.h"
@@ -13,13 +14,18 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/vms.h"
 
+#define POLICY_OBSTACLE "the VM's policy excludes every node that reaches its disks"
+#define RELEASE_OBSTACLE "the VM's node runs a release without incremental backups"
+
 enum {
     RETRY_FIRST_S = 60, /* It doubles with each failure. */
     RETRY_DOUBLINGS_MAX = 6,
     GRACE_MAX_S = 6 * 3600, /* between being due and being overdue */
+    /* Jumps of the date can bring no more than 8 of any 64 backups forward. */
+    PACE_WINDOW = 64,
+    PACE_AHEAD_MAX = 8,
 };
 
-/* Backing up a VM that is off would only make its older backups expire. */
 static bool is_unchanged(const struct vm *vm)
 {
     for (unsigned i = 0; i < vm->disk_count; i++) {
@@ -30,28 +36,41 @@ static bool is_unchanged(const struct vm *vm)
             return false;
         }
     }
-    return vm_has_ended(vm) && vm->backups.base_count == vm->disk_count;
+    return vm->backups.base_count == vm->disk_count;
 }
 
-static uint64_t next_slot_s(const struct vm *vm)
+static bool is_hurried(const struct vm_backups *backups, struct moment now)
+{
+    const uint64_t span_s = (uint64_t)backups->plan.interval_s * (PACE_WINDOW - PACE_AHEAD_MAX);
+
+    return backups->kept_count >= PACE_WINDOW &&
+           backups->kept[backups->kept_count - PACE_WINDOW].began.steady_s + span_s > now.steady_s;
+}
+
+/* The date sets the time of day, and the steady clock sees to it that no interval is left out. */
+static uint64_t next_slot_s(const struct vm *vm, struct moment now)
 {
     const struct vm_backups *backups = &vm->backups;
-    const uint64_t interval_s = backups->plan.interval_s;
-    uint64_t last_s;
+    const struct backup_plan *plan = &backups->plan;
+    uint64_t slot_s = 0;
 
-    if (interval_s == 0 || is_unchanged(vm)) {
+    /* Backing up a VM that is off would only make its older backups expire. */
+    if (plan->interval_s == 0 || (vm_has_ended(vm) && is_unchanged(vm))) {
         return BACKUP_NEVER;
     }
-    if (backups->kept_count == 0) {
-        return backups->planned_at_s;
+    if (backups->kept_count > 0) {
+        const struct moment last = backup_began(&backups->kept[backups->kept_count - 1]);
+
+        slot_s = moment_date_of(now, last.steady_s + plan->interval_s + backup_slack_s(plan));
+        if (!is_hurried(backups, now)) {
+            slot_s =
+                min_u64(slot_s, backup_slot(plan, last.date_s) * plan->interval_s + plan->offset_s);
+        }
     }
-    last_s = backups->kept[backups->kept_count - 1].time_s;
-    return max_u64(last_s + interval_s -
-                       (last_s + interval_s - backups->plan.offset_s) % interval_s,
-                   backups->planned_at_s);
+    return max_u64(slot_s, moment_date_of(now, backups->planned_at_s));
 }
 
-uint64_t vm_backups_due_s(const struct vm *vm)
+uint64_t vm_backups_due_s(const struct vm *vm, struct moment now)
 {
     const struct vm_backups *backups = &vm->backups;
     uint64_t pause_s;
@@ -60,24 +79,36 @@ uint64_t vm_backups_due_s(const struct vm *vm)
         return 0;
     }
     if (backups->failure_count == 0) {
-        return next_slot_s(vm);
+        return next_slot_s(vm, now);
     }
     pause_s = (uint64_t)RETRY_FIRST_S << min_u64(backups->failure_count - 1, RETRY_DOUBLINGS_MAX);
-    return max_u64(next_slot_s(vm),
-                   backups->failed_at_s + min_u64(pause_s, backups->plan.interval_s));
+    pause_s = min_u64(pause_s, backups->plan.interval_s);
+    return max_u64(next_slot_s(vm, now), moment_date_of(now, backups->failed_at_s + pause_s));
 }
 
-bool vm_backups_are_overdue(const struct vm *vm, uint64_t now_s)
+bool vm_backups_are_overdue(const struct vm *vm, struct moment now)
 {
     const struct vm_backups *backups = &vm->backups;
     const uint64_t grace_s = min_u64(backups->plan.interval_s, GRACE_MAX_S);
-    const uint64_t slot_s = next_slot_s(vm);
+    const uint64_t slot_s = next_slot_s(vm, now);
+    /* This stands in for vm_backups_note_begin() below its level. */
+    const bool has_just_begun = backups->attempt.began.steady_s == 0 &&
+                                backups->failure_count == 0 &&
+                                now.date_s <= backups->attempt.time_s + grace_s;
 
-    /* A VM that was off for long is due as soon as it runs, and gets the usual time for that. */
-    if (backups->failure_count == 0 && now_s <= backups->attempt.time_s + grace_s) {
-        return false;
+    return slot_s != BACKUP_NEVER && now.date_s > slot_s + grace_s && !has_just_begun &&
+           !(vm->state == VM_LAUNCHING && is_unchanged(vm));
+}
+
+/* A VM that was off for long is due as soon as it runs, and gets the usual time for that. Later
+ * attempts do not, or else interruptions could hide a missing backup for ever. */
+void vm_backups_note_begin(const struct registry *registry, struct vm_backups *backups)
+{
+    if (registry->level >= LEVEL_STEADY_CLOCK && backups->reported_problem != BACKUP_OVERDUE &&
+        backups->kept_count > 0 &&
+        backups->kept[backups->kept_count - 1].time_s == backups->last_s) {
+        backups->planned_at_s = registry_now(registry).steady_s;
     }
-    return slot_s != BACKUP_NEVER && now_s > slot_s + grace_s;
 }
 
 /* Any node can claim to reach a storage, so that alone does not entitle it to the login. */
@@ -103,14 +134,9 @@ const struct node *vm_backups_node(const struct registry *registry, const struct
     return node && node_has(node, CAPABILITY_SCHEDULED_BACKUPS) ? node : NULL;
 }
 
-static const char *disk_obstacle(const struct disk *disk)
+/* The VM's next start removes each of these. */
+static const char *start_obstacle(const struct disk *disk)
 {
-    if (snapshot_wanted(disk)) {
-        return "another snapshot is being taken";
-    }
-    if (disk_is_being_attached(disk) || disk_is_being_detached(disk)) {
-        return "a disk is being attached or detached";
-    }
     if (disk->snapshots.restore != 0) {
         return "a snapshot is to be restored at the VM's next start";
     }
@@ -122,6 +148,17 @@ static const char *disk_obstacle(const struct disk *disk)
         return "the VM has not run since its last migration";
     }
     return disk->found.closed ? "the VM's last start has refused a disk" : NULL;
+}
+
+static const char *disk_obstacle(const struct disk *disk)
+{
+    if (snapshot_wanted(disk)) {
+        return "another snapshot is being taken";
+    }
+    if (disk_is_being_attached(disk) || disk_is_being_detached(disk)) {
+        return "a disk is being attached or detached";
+    }
+    return start_obstacle(disk);
 }
 
 const char *vm_backups_obstacle(const struct registry *registry, const struct vm *vm)
@@ -136,10 +173,10 @@ const char *vm_backups_obstacle(const struct registry *registry, const struct vm
         return "no trusted node reaches the VM's disks";
     }
     if (!trusted_holder(registry, vm)) {
-        return "the VM's policy excludes every node that reaches its disks";
+        return POLICY_OBSTACLE;
     }
     if (!vm_backups_node(registry, vm)) {
-        return "the VM's node runs a release without incremental backups";
+        return RELEASE_OBSTACLE;
     }
     if (!snapshots_can_be_taken(registry, &vm->disk) || vm->stop_requested ||
         vm->suspension.phase == SUSPENSION_REQUESTED) {
@@ -155,25 +192,62 @@ const char *vm_backups_obstacle(const struct registry *registry, const struct vm
     return NULL;
 }
 
-bool vm_backups_are_due(const struct vm *vm, struct moment now)
+/* A node that is away counts too, because it may only be rebooting. */
+static bool is_allowed_holder(const struct disk *disk, const struct node *node)
 {
-    return vm_backups_due_s(vm) <= now.date_s;
+    return disk_may_ever_be_reached(disk, node) &&
+           placement_allows(node, &disk->vm->policy) == REFUSAL_NONE;
+}
+
+struct backup_trouble vm_backups_trouble(const struct registry *registry, const struct vm *vm,
+                                         struct moment now)
+{
+    const bool is_wanted = vm_backups_due_s(vm, now) != BACKUP_NEVER;
+
+    if ((is_wanted || vm->backups.plan.interval_s != 0) && backup_places_obstacle(vm)) {
+        return (struct backup_trouble){BACKUP_NEEDS_DESTINATION, backup_places_obstacle(vm)};
+    }
+    if (!is_wanted) {
+        return (struct backup_trouble){BACKUP_CURRENT, ""};
+    }
+    for (unsigned i = 0; i < vm->disk_count && vm_has_ended(vm); i++) {
+        if (start_obstacle(vm->disks[i])) {
+            return (struct backup_trouble){BACKUP_NEEDS_START, start_obstacle(vm->disks[i])};
+        }
+    }
+    if (!trusted_holder(registry, vm) && snapshots_holder(registry, &vm->disk, vm->owner.node) &&
+        !disk_find_node(registry, &vm->disk, vm->disk.node, is_allowed_holder)) {
+        return (struct backup_trouble){BACKUP_NEEDS_POLICY, POLICY_OBSTACLE};
+    }
+    if (trusted_holder(registry, vm) && !vm_backups_node(registry, vm)) {
+        return (struct backup_trouble){BACKUP_NEEDS_UPGRADE, RELEASE_OBSTACLE};
+    }
+    if (vm->backups.failure_count > 0) {
+        return (struct backup_trouble){BACKUP_FAILED, vm->backups.failure};
+    }
+    if (vm_backups_are_overdue(vm, now)) {
+        const char *obstacle =
+            vm->backups.attempt.time_s == 0 ? vm_backups_obstacle(registry, vm) : NULL;
+
+        return (struct backup_trouble){BACKUP_OVERDUE,
+                                       obstacle ?: "the backup that is due has not been completed"};
+    }
+    return (struct backup_trouble){BACKUP_CURRENT, ""};
 }
 
 /* --- commands --- */
 
 static void times_set(const struct registry *registry, struct vm_backups *backups,
-                      struct backup_plan plan)
+                      struct backup_plan plan, bool deletes_at_once)
 {
     if (backups->plan.interval_s == 0) {
-        backups->planned_at_s = registry->time_s;
+        backups->planned_at_s = registry_now(registry).steady_s;
     }
     plan.place = backups->plan.place;
-    backups->plan = plan;
     /* The change may be the remedy, so nothing waits for its next try. */
     backups->failed_at_s = 0;
     backups->removal_has_failed = false;
-    backup_retention_apply(registry, backups);
+    backup_retention_change(registry, backups, &plan, deletes_at_once);
 }
 
 static enum refusal_code plan_check(struct registry *registry, const struct vm *vm,
@@ -202,7 +276,7 @@ enum refusal_code vm_backups_schedule(struct registry *registry, const struct co
         if (!command->backup.keeps_destination) {
             backup_places_set(registry, vm, command);
         }
-        times_set(registry, backups, command->backup.plan);
+        times_set(registry, backups, command->backup.plan, command->backup.deletes_at_once);
     }
     vm_note_aside(registry, vm);
     audit_number(registry, "interval-s", backups->plan.interval_s);
@@ -233,9 +307,11 @@ enum refusal_code vm_backups_review(struct registry *registry, const struct comm
     }
     backup_retention_apply(registry, &vm->backups);
     vm->backups.reported_problem = command->backup.problem;
-    vm_note_aside(registry, vm);
     if (*command->backup.detail) {
+        vm_note_aside(registry, vm);
         audit_text(registry, "detail", command->backup.detail);
+    } else {
+        digest_touch_vm(registry, vm);
     }
     return REFUSAL_NONE;
 }

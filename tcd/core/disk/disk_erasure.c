@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-static bool may_ever_reach(const struct disk *disk, const struct node *node)
+bool disk_may_ever_be_reached(const struct disk *disk, const struct node *node)
 {
     return node->in_manifest && node->standing != NODE_REVOKED &&
            (disk_is_local(disk) ? node->id == disk->node
@@ -20,8 +20,8 @@ bool disk_is_in_reach(const struct disk *disk, const struct node *node)
 {
     const enum storage_role role = disk_is_local(disk) ? STORAGE_LOCAL : STORAGE_SHARED;
 
-    return may_ever_reach(disk, node) && node->standing == NODE_GOOD && node->registration.live &&
-           (node->host.unmarked & 1U << role) == 0 &&
+    return disk_may_ever_be_reached(disk, node) && node->standing == NODE_GOOD &&
+           node->registration.live && (node->host.unmarked & 1U << role) == 0 &&
            (!disk->is_data || node_has(node, CAPABILITY_DATA_DISKS));
 }
 
@@ -45,7 +45,7 @@ const struct node *disk_find_node(const struct registry *registry, const struct 
 
 static bool would_erase(const struct disk *disk, const struct node *node)
 {
-    return may_ever_reach(disk, node) && !node_has(node, CAPABILITY_KEEPS_DELETED_FILES);
+    return disk_may_ever_be_reached(disk, node) && !node_has(node, CAPABILITY_KEEPS_DELETED_FILES);
 }
 
 bool disk_can_be_kept(const struct registry *registry, const struct disk *disk)
@@ -78,7 +78,7 @@ bool disk_awaits_erasure(const struct registry *registry, const struct disk *dis
         disk_is_local(disk) && node_heir(registry, node_find(registry, disk->node));
 
     return (disk->is_to_erase &&
-            (has_heir || disk_find_node(registry, disk, disk->node, may_ever_reach))) ||
+            (has_heir || disk_find_node(registry, disk, disk->node, disk_may_ever_be_reached))) ||
            leftovers_await_erasure(registry, disk);
 }
 

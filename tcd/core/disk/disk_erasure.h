@@ -16,6 +16,8 @@ bool disk_can_be_kept(const struct registry *registry, const struct disk *disk);
 /* The node is live and good, knows such disks, and has its files or the folder in which they lie.
  */
 bool disk_is_in_reach(const struct disk *disk, const struct node *node);
+/* The same for a node that may be away at present. */
+bool disk_may_ever_be_reached(const struct disk *disk, const struct node *node);
 /* The preferred node if it fits; else, for a shared disk, any that does. NULL: none. */
 const struct node *disk_find_node(const struct registry *registry, const struct disk *disk,
                                   uint64_t preferred,

@@ -160,11 +160,12 @@ enum refusal_code vm_backups_begin(struct registry *registry, const struct comma
     const struct core_name name = snapshot_name(time_s);
 
     if (!vm_backups_are_planned(vm) || backups->attempt.time_s != 0 ||
-        !vm_backups_are_due(vm, now) || vm_backups_obstacle(registry, vm)) {
+        vm_backups_due_s(vm, now) > now.date_s || vm_backups_obstacle(registry, vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "no backup can begin now");
     }
     TRY_VERDICT(backup_places_begin(registry, vm, command));
     all_snapshots_drop(registry, vm);
+    vm_backups_note_begin(registry, backups);
     backups->last_s = time_s;
     /* A refusal would be seen by nobody, and the leader would repeat the command at once. */
     if (snapshots_request_for_backup(registry, vm, &name, thin_backups_choose(registry, vm)) !=

@@ -11,7 +11,7 @@
  * - No attempt begins unless the owner who chose the destination still administers the VM.
  *   An own bucket has to be chosen again whenever any administrator leaves.
  * - Only a node that may run the VM gets the destination's login, or is believed about a backup.
- * - Only whole chains expire, and only if the later chains hold as many backups as are to be kept.
+ * - Whatever the date does, a schedule is current or vm_backups_trouble() reports it.
  * - A recovery removes nothing: the attempt that it interrupts may have been completed.
  * - A backup leaves the list before any of its files is removed.
  */
@@ -27,10 +27,17 @@ static inline bool vm_backups_are_planned(const struct vm *vm)
     return vm->backups.plan.keep != 0;
 }
 
-/* When the next attempt is to begin, which may be in the past, or BACKUP_NEVER. */
-uint64_t vm_backups_due_s(const struct vm *vm);
-bool vm_backups_are_due(const struct vm *vm, struct moment now);
-bool vm_backups_are_overdue(const struct vm *vm, uint64_t now_s);
+/* The date at which the next attempt is to begin, which may be in the past, or BACKUP_NEVER. */
+uint64_t vm_backups_due_s(const struct vm *vm, struct moment now);
+bool vm_backups_are_overdue(const struct vm *vm, struct moment now);
+/* What the owners have to know at once. An obstacle that may pass by itself counts only when the
+ * backup is overdue. It may look at all nodes. */
+struct backup_trouble {
+    enum backup_problem problem;
+    const char *detail; /* "" for BACKUP_CURRENT */
+};
+struct backup_trouble vm_backups_trouble(const struct registry *registry, const struct vm *vm,
+                                         struct moment now);
 /* Why no attempt can begin now, or NULL. It may look at all nodes. */
 const char *vm_backups_obstacle(const struct registry *registry, const struct vm *vm);
 /* A node that can upload or remove the VM's backups, or NULL. It may look at all nodes. */
@@ -71,6 +78,7 @@ bool vm_backups_reserve_snapshot(const struct disk *disk);
 
 /* Each of these is a part of another command, which also updates the digest. */
 void vm_backups_note_snapshot(const struct disk *disk, const struct vm_snapshot *taken);
+void vm_backups_note_begin(const struct registry *registry, struct vm_backups *backups);
 void vm_backups_end_chain(struct vm *vm);
 /* The state may be older than what the destination holds. */
 void vm_backups_doubt(const struct registry *registry, struct vm *vm);

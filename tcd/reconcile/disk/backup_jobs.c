@@ -3,8 +3,8 @@
 #include "lib/base/arithmetic.h"
 #include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
-#include "lib/transport/timer.h"
 #include "tcd/core/disk/backup_places.h"
+#include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/vm_backups.h"
 
 #include <string.h>
@@ -162,12 +162,12 @@ static void removal_drive(struct backup_jobs *jobs, const struct vm *vm, uint64_
 }
 
 /* An earlier destination may be gone, so no backup waits for the end of that outage. */
-static const struct expired_backup *removal_choose(struct backup_jobs *jobs, const struct vm *vm)
+static const struct expired_backup *removal_choose(struct backup_jobs *jobs, const struct vm *vm,
+                                                   bool is_due)
 {
     const struct expired_backup *expired = backup_places_next_removal(vm);
 
-    return expired && expired->place != vm->backups.place &&
-                   vm_backups_are_due(vm, consensus_now(jobs->context->consensus)) &&
+    return expired && expired->place != vm->backups.place && is_due &&
                    !vm_backups_obstacle(context_registry(jobs->context), vm)
                ? NULL
                : expired;
@@ -183,33 +183,62 @@ static void attempt_begin(struct backup_jobs *jobs, const struct vm *vm)
     command_propose(jobs, vm, &command, "");
 }
 
-uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm)
+static uint64_t work_drive(struct backup_jobs *jobs, const struct vm *vm, struct moment now)
 {
-    const uint64_t now_ms = jobs->context->now_ms, due_s = vm_backups_due_s(vm);
-    uint64_t now_s;
+    const uint64_t now_ms = jobs->context->now_ms, due_s = vm_backups_due_s(vm, now);
     const struct expired_backup *expired;
 
     if (vm->backups.attempt.time_s != 0) {
         attempt_drive(jobs, vm);
         return now_ms + AGAIN_MS;
     }
-    expired = removal_choose(jobs, vm);
+    expired = removal_choose(jobs, vm, due_s <= now.date_s);
     if (expired) {
         removal_drive(jobs, vm, expired->time_s);
         return now_ms + AGAIN_MS;
     }
     step_cancel(jobs, vm);
-    if (due_s == BACKUP_NEVER) {
-        return AGENDA_NEVER;
-    }
-    now_s = time_wall_s();
-    if (now_s < due_s) {
-        return now_ms + 1000 * min_u64(due_s - now_s, SLEEP_MAX_S);
+    if (now.date_s < due_s) {
+        return vm_backups_are_planned(vm) ? now_ms + 1000 * min_u64(due_s - now.date_s, SLEEP_MAX_S)
+                                          : AGENDA_NEVER;
     }
     if (!vm_backups_obstacle(context_registry(jobs->context), vm)) {
         attempt_begin(jobs, vm);
     }
     return now_ms + AGAIN_MS;
+}
+
+/* Time alone can make a backup expire or a schedule late, and the state has to record both. */
+static bool review_drive(struct backup_jobs *jobs, const struct vm *vm, struct moment now)
+{
+    const struct backup_trouble trouble =
+        vm_backups_trouble(context_registry(jobs->context), vm, now);
+    const struct backup_reasons reasons =
+        backup_retention_decide(&vm->backups, &vm->backups.plan, now.steady_s);
+    const bool is_new = trouble.problem != vm->backups.reported_problem;
+
+    if (!is_new && !memchr(reasons.of, 0, vm->backups.kept_count)) {
+        return false;
+    }
+    command_propose(
+        jobs, vm,
+        &(struct command){.kind = COMMAND_VM_BACKUPS_REVIEWED, .backup.problem = trouble.problem},
+        is_new ? trouble.detail : "");
+    return true;
+}
+
+/* The work comes first, so that a backup which can begin at once is not reported as late. */
+uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm)
+{
+    const struct moment now = consensus_now(jobs->context->consensus);
+    const uint64_t due_ms = work_drive(jobs, vm, now);
+
+    if (vm_backups_are_planned(vm) &&
+        registry_level(context_registry(jobs->context)) >= LEVEL_STEADY_CLOCK &&
+        review_drive(jobs, vm, now)) {
+        return jobs->context->now_ms + AGAIN_MS;
+    }
+    return due_ms;
 }
 
 /* --- reports --- */

@@ -3,6 +3,7 @@
  * queue. The release of keys, the proof of a launch and the nodes' leases are played.
  */
 #include "lib/perimeter/era.h"
+#include "lib/transport/timer.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/reconcile/base/throttle.h"
 #include "tcd/reconcile/key/key_release.h"
@@ -64,9 +65,11 @@ unsigned node_number(uint64_t node_id)
 
 const struct outcome *coordinator_commit(struct command command)
 {
-    command.time_s = command.steady_s = now_s();
+    command.time_s = time_wall_s();
+    command.steady_s = now_s();
     if (registry_apply(core.registry, &command, &core.outcome) == REFUSAL_NONE) {
         oracle_committed(&command);
+        dates_committed(&command);
         if (leader.reconciler && !leader.follows) {
             reconciler_applied(leader.reconciler, &command, &core.outcome);
         }
@@ -258,6 +261,7 @@ static void leases_check(void)
 
 static void on_tick(UNUSED void *argument)
 {
+    leader.steady_s = now_s();
     leases_check();
     if (leader.follows && now_ms() >= cluster.elected_ms) {
         leader.follows = false;
@@ -325,6 +329,7 @@ void coordinator_lose_history(enum history_loss loss)
     }
     tally(loss == LOSS_RECOVERY ? TALLY_RECOVERY : TALLY_ROLLBACK);
     oracle_history_lost(loss);
+    dates_history_lost();
     if (loss == LOSS_RECOVERY) {
         recover();
     } else if (loss == LOSS_SUSPECTED_ROLLBACK) {

@@ -9,6 +9,7 @@ enum fault {
     FAULT_FULL_DRIVE,
     FAULT_FAILING_DRIVE,
     FAULT_BUCKET,
+    FAULT_DATE,
     FAULT_UNNOTICED_ROLLBACK,
     FAULT_SUSPECTED_ROLLBACK,
     FAULT_RECOVERY,
@@ -81,6 +82,9 @@ static void strike(enum fault fault, unsigned node)
         break;
     case FAULT_BUCKET:
         bucket_set_outage(draw_outage());
+        break;
+    case FAULT_DATE:
+        dates_strike();
         break;
     case FAULT_UNNOTICED_ROLLBACK:
         history_lose(LOSS_UNNOTICED_ROLLBACK);

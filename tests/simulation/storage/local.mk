@@ -5,6 +5,7 @@ tests_simulation_storage_simulate_SOURCES = \
 	%D%/agents.c \
 	%D%/bucket.c \
 	%D%/coordinator.c \
+	%D%/dates.c \
 	%D%/drives.c \
 	%D%/faults.c \
 	%D%/guests.c \

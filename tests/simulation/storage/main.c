@@ -24,6 +24,7 @@ enum {
     FAULTS_MS = 90000,
     /* This outlasts an outage, a fence, and the time after which a stalled move fails. */
     SETTLE_MAX_MS = 400000,
+    SCHEDULE_MS = 140000, /* an interval of backups, its slack, and the time until it is late */
     STEP_MS = 2000,
     PLAIN_SEED_COUNT = 200,
     ALL_SEED_COUNT = 1000,
@@ -168,6 +169,7 @@ static void seed_run(uint64_t seed)
     failure[0] = '\0';
     scheduler_begin(seed);
     oracle_begin();
+    dates_begin();
     network_begin();
     drives_begin();
     bucket_begin();
@@ -181,6 +183,13 @@ static void seed_run(uint64_t seed)
     faults_end();
     owner_rest();
     settle(4);
+    if (dates_need_check()) {
+        const uint64_t since_ms = now_ms();
+
+        run_for(SCHEDULE_MS);
+        settle(4);
+        dates_check(since_ms);
+    }
     oracle_check_data();
     oracle_check_rest();
     owner_audit();

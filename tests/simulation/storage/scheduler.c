@@ -61,6 +61,8 @@ static struct scheduler {
     struct allocation *allocations;
     struct worker *workers;
     struct job *running;
+    int64_t date_offset_s;
+    uint64_t still_date_s;
 } scheduler;
 
 static ucontext_t loop_context;
@@ -139,6 +141,12 @@ uint64_t now_s(void)
     return EPOCH_S + scheduler.now_ms / 1000;
 }
 
+void scheduler_set_date(int64_t offset_s, bool stands_still)
+{
+    scheduler.date_offset_s = offset_s;
+    scheduler.still_date_s = stands_still ? now_s() + (uint64_t)offset_s : 0;
+}
+
 REPLACE(time_boot_ms);
 uint64_t replaced_time_boot_ms(void)
 {
@@ -148,7 +156,7 @@ uint64_t replaced_time_boot_ms(void)
 REPLACE(time_wall_s);
 uint64_t replaced_time_wall_s(void)
 {
-    return now_s();
+    return scheduler.still_date_s ?: now_s() + (uint64_t)scheduler.date_offset_s;
 }
 
 REPLACE(time);

@@ -40,6 +40,8 @@ bool scheduler_has_stalled(void);
 
 uint64_t now_ms(void);
 uint64_t now_s(void);
+/* What the product reads as the date differs from now_s() by that. */
+void scheduler_set_date(int64_t offset_s, bool stands_still);
 /* Events that are due at the same time run in the order of these calls. */
 void later(uint64_t delay_ms, void (*fire)(void *argument), void *argument);
 void scheduler_run_for(uint64_t duration_ms);

@@ -39,6 +39,7 @@ enum { NODE_COUNT = 3, VM_COUNT = 4, DISK_COUNT = 12, POOL = NODE_COUNT, DRIVE_C
     X(SET_ASIDE, "copies set aside")                                                               \
     X(RESTART, "restarts of agents")                                                               \
     X(ELECTION, "changes of leader")                                                               \
+    X(DATE, "changes of the date")                                                                 \
     X(ROLLBACK, "rollbacks")                                                                       \
     X(RECOVERY, "recoveries")
 
@@ -65,6 +66,18 @@ struct view launch_request(void);
 /* Draws the seed's kinds of fault, and strikes until faults_end(), which repairs everything. */
 void faults_begin(void);
 void faults_end(void);
+
+/* --- dates.c --- */
+
+void dates_begin(void);
+/* Sets the date, which stays so when the faults end. */
+void dates_strike(void);
+void dates_committed(const struct command *command);
+void dates_history_lost(void);
+/* Whether the date was set, and a VM that runs has a schedule. */
+bool dates_need_check(void);
+/* Each such VM has had a backup since then, or its problem is reported. */
+void dates_check(uint64_t since_ms);
 
 /* --- coordinator.c --- */
 

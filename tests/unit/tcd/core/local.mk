@@ -9,6 +9,7 @@ tests_support_libcorefixture_a_SOURCES = \
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
+	tests/unit/tcd/core/test_clocks \
 	tests/unit/tcd/core/test_command \
 	tests/unit/tcd/core/test_disk_backups \
 	tests/unit/tcd/core/test_vm_backups \
@@ -54,6 +55,7 @@ UNIT_CORE = \
 check_PROGRAMS += $(UNIT_CORE)
 TESTS += $(UNIT_CORE)
 
+tests_unit_tcd_core_test_clocks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_thin_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vm_backups_LDADD = $(LINK_CORE_TEST)

@@ -297,17 +297,22 @@ TEST(a_backup_is_not_made_before_its_snapshot_is_taken)
     assert_verdict(BACKUP(BEGUN), "wrong-state");
 }
 
+static bool is_overdue_at(uint64_t time_s)
+{
+    return vm_backups_are_overdue(vm(), (struct moment){time_s, time_s});
+}
+
 TEST(a_backup_is_due_once_an_interval_and_overdue_six_hours_later)
 {
     uint64_t due_s;
 
     run_scheduled();
     back_up();
-    due_s = vm_backups_due_s(vm());
+    due_s = vm_backups_due_s(vm(), registry_now(fixture.registry));
     assert_int_equal(due_s, (backups()->last_s / DAY_S + 1) * DAY_S);
     assert_verdict(BACKUP(BEGUN), "wrong-state");
-    assert_false(vm_backups_are_overdue(vm(), due_s + DAY_S / 4));
-    assert_true(vm_backups_are_overdue(vm(), due_s + DAY_S / 4 + 1));
+    assert_false(is_overdue_at(due_s + DAY_S / 4));
+    assert_true(is_overdue_at(due_s + DAY_S / 4 + 1));
 }
 
 TEST(a_stopped_vm_is_backed_up_once_more)
@@ -315,10 +320,10 @@ TEST(a_stopped_vm_is_backed_up_once_more)
     run_scheduled();
     back_up();
     assert_done(end_of(STOP_ENDED, closed_at(UINT64_C(2) * WRITTEN)));
-    assert_true(vm_backups_due_s(vm()) != BACKUP_NEVER);
+    assert_true(vm_backups_due_s(vm(), registry_now(fixture.registry)) != BACKUP_NEVER);
     back_up();
-    assert_true(vm_backups_due_s(vm()) == BACKUP_NEVER);
-    assert_false(vm_backups_are_overdue(vm(), UINT32_MAX));
+    assert_true(vm_backups_due_s(vm(), registry_now(fixture.registry)) == BACKUP_NEVER);
+    assert_false(is_overdue_at(UINT32_MAX));
 }
 
 TEST(a_restored_snapshot_ends_the_chain)
@@ -401,7 +406,7 @@ TEST(a_migration_does_not_wait_for_a_backups_snapshot)
     assert_done(OF_MIGRATION(COMMAND_MIGRATION_ABORTED));
     assert_done(BACKUP(FAILED));
     assert_int_equal(backups()->failure_count, 0);
-    assert_int_equal(vm_backups_due_s(vm()), 0);
+    assert_int_equal(vm_backups_due_s(vm(), registry_now(fixture.registry)), 0);
 }
 
 TEST(owners_leave_one_snapshot_to_the_backups)
@@ -422,5 +427,5 @@ TEST(a_deleted_vm_has_no_schedule)
     attempt_begin();
     fixture_delete(&fixture, VM);
     assert_false(vm_backups_are_planned(vm()));
-    assert_true(vm_backups_due_s(vm()) == BACKUP_NEVER);
+    assert_true(vm_backups_due_s(vm(), registry_now(fixture.registry)) == BACKUP_NEVER);
 }

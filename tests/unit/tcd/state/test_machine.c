@@ -125,6 +125,23 @@ static void apply_manifest(struct fixture *fixture, unsigned signers)
     apply(fixture, &command);
 }
 
+/* If it kept the time that the leader has lost, the clock would jump when it is elected. */
+TEST(a_member_follows_the_leaders_steady_clock)
+{
+    struct fixture *fixture = *state;
+    struct command note = {.kind = COMMAND_AUDIT_NOTE, .audit_note = {"a note"}};
+
+    adopt(fixture);
+    for (uint32_t level = LEVEL_FIRST + 1; level <= LEVEL_STEADY_CLOCK; level++) {
+        assert_int_equal(machine_steady_s(fixture->machine), 0);
+        apply(fixture, &(struct command){.kind = COMMAND_LEVEL_RAISED, .level_raised = {level}});
+    }
+    assert_in_range(machine_steady_s(fixture->machine) - PERIMETER_TEST_NOW_S, 0, 60);
+    note.steady_s = PERIMETER_TEST_NOW_S + 1000;
+    apply(fixture, &note);
+    assert_in_range(machine_steady_s(fixture->machine) - note.steady_s, 0, 60);
+}
+
 TEST(documents_that_the_ete_signed_are_in_force)
 {
     struct fixture *fixture = *state;
