@@ -20,6 +20,7 @@ cli_libcli_a_SOURCES = \
 	%D%/audit/audit_show.c %D%/audit/audit_show.h \
 	%D%/audit/audit_source.c %D%/audit/audit_source.h \
 	%D%/audit/audit_vms.c %D%/audit/audit_vms.h \
+	%D%/backup/in_place.c %D%/backup/in_place.h \
 	%D%/backup/incremental.c \
 	%D%/backup/schedule.c %D%/backup/schedule.h \
 	%D%/backup/vm_backup.c \

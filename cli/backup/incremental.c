@@ -1,4 +1,5 @@
 /* `vm backup` (docs/guide/scheduled-backups.md). */
+#include "cli/backup/in_place.h"
 #include "cli/backup/schedule.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
@@ -303,9 +304,17 @@ static const struct column chain_columns[] = {
     {NULL, NULL, 0},
 };
 
+/* `directory` may be NULL. */
+static struct phrase scratch_in(const char *directory)
+{
+    const char *usual = getenv("TMPDIR") ?: "/var/tmp";
+
+    return phrase_of("%s/tccpctl-verify", directory ?: usual);
+}
+
 static enum exit_code verify_run(struct cli *cli)
 {
-    const char *scratch = option_value(cli, "scratch") ?: getenv("TMPDIR") ?: "/var/tmp";
+    struct disk_state states[DISK_SLOT_COUNT];
     OWN(catalog_command) struct catalog_command command = {.identity = NULL};
     OWN(value) struct value *object = NULL;
 
@@ -313,7 +322,8 @@ static enum exit_code verify_run(struct cli *cli)
     {
         OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
 
-        CLI_TRY(backup_chain_verify(&command.chain, phrase_of("%s/tccpctl-verify", scratch).text));
+        CLI_TRY(backup_chain_verify(&command.chain, scratch_in(option_value(cli, "scratch")).text,
+                                    states));
     }
     object = chain_value(&command);
     value_set_bool(object, "verified", true);
@@ -350,6 +360,27 @@ static enum exit_code launch_options_refuse(const struct cli *cli)
     return EXIT_DONE;
 }
 
+static enum exit_code in_place_command(const struct cli *cli)
+{
+    static const char *const excluded[] = {"name", "out", "key-file", "leave-out", "from"};
+    OWN(catalog_command) struct catalog_command command = {.identity = NULL};
+    OWN(value) struct value *object = NULL;
+
+    for (size_t i = 0; i < ARRAY_SIZE(excluded); i++) {
+        if (option_is_set(cli, excluded[i])) {
+            return report_usage(cli,
+                                "--in-place restores only a VM's own backups into its own disks; "
+                                "for --%s, restore to a new VM with --name instead",
+                                excluded[i]);
+        }
+    }
+    CLI_TRY(launch_options_refuse(cli));
+    CLI_TRY(chain_open(cli, true, &command));
+    object = chain_value(&command);
+    CLI_TRY(in_place_restore(cli, &command.chain, scratch_in(NULL).text, object));
+    return output_object(cli, object, chain_columns);
+}
+
 static enum exit_code restore_run(struct cli *cli)
 {
     const char *name = option_value(cli, "name"), *left_out[OPTION_COUNT_MAX];
@@ -361,10 +392,13 @@ static enum exit_code restore_run(struct cli *cli)
     OWN(value) struct value *object = NULL;
     struct backup_result result;
 
+    if (option_is_set(cli, "in-place")) {
+        return in_place_command(cli);
+    }
     if (!*request.out) {
-        return report_usage(cli,
-                            "name the new VM with --name, or only write a backup that `vm import` "
-                            "takes with --out DIR");
+        return report_usage(cli, "name the new VM with --name, replace the VM's disks with "
+                                 "--in-place, or only write a backup that `vm import` "
+                                 "takes with --out DIR");
     }
     CLI_TRY(name ? name_check(cli, name, request.out) : launch_options_refuse(cli));
     CLI_TRY(setting_perimeter(cli) ? setting_perimeter_id(cli, &request.perimeter_id) : EXIT_DONE);
@@ -460,16 +494,24 @@ const struct cli_command vm_incremental_commands[] = {
      "Example:\n"
      "  tccpctl vm backup verify web",
      verify_options, verify_run},
-    {"vm", "backup restore", "NAME|ID [BACKUP]", 1, 2, "launch a new VM from a backup",
+    {"vm", "backup restore", "NAME|ID [BACKUP]", 1, 2, "restore a backup as a new VM, or in place",
      "The command verifies the backup, by default the newest, and writes it to a directory as `vm "
      "export` would. With --name it then runs `vm import`, whose options it accepts. The directory "
      "is the new VM's image, so keep it. The old VM is not changed, and need not exist.\n"
      "With --from and --out, and without --name, it needs no coordinator. The result is signed for "
      "--perimeter, by default the one that made the backup.\n"
+     "With --in-place, it verifies the backup in $TMPDIR or /var/tmp, and asks unless you pass "
+     "--yes. It then stops the VM by force, replaces its disks, and starts it again if it ran. The "
+     "VM keeps its id, addresses, owners, policy, firewall and vTPM. The replaced disks stay as "
+     "snapshots for seven days.\n"
      "Examples:\n"
+     "  tccpctl vm backup restore web --in-place\n"
      "  tccpctl vm backup restore web --name web2 --wait\n"
      "  tccpctl vm backup restore web 20260102T030405Z --from bucket --out backup",
      vm_restore_options, restore_run},
+    {"vm", "backup cancel-restore", "NAME|ID", 1, 1, "cancel a restore in place",
+     "The VM stays stopped, and gets back the disks that it had at its next start.", NULL,
+     in_place_cancel_run},
     {"vm", "backup delete", "NAME|ID", 1, 1, "delete all backups of a VM, and its schedule",
      "Deleting a VM leaves its backups in place, and they no longer expire. This command removes "
      "those at all of the VM's destinations, or in the bucket that --from names. It asks for "

@@ -319,6 +319,7 @@ static const struct option_spec copy_options[] = {
     EXPORT_OPTIONS,
 };
 static const struct option_spec restore_options[] = {
+    {"in-place", 0, NULL, "replace the VM's own disks, and keep those for seven days"},
     {"name", 0, "NEW-NAME", "launch the backup as a VM of this name"},
     {"out", 0, "DIR",
      "the directory to create; without an image store, nodes must be able to read it (default: "

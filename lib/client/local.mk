@@ -9,6 +9,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup.h \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
 	%D%/backup/backup_export.c \
+	%D%/backup/backup_in_place.c %D%/backup/backup_in_place.h \
 	%D%/backup/backup_rescue.c \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/backup/backup_catalog.c %D%/backup/backup_catalog.h \

@@ -535,7 +535,10 @@ enum exit_code backup_seal_unpacked(const struct client_context *client, const c
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         sealing.store_fds[i] = fd_take(&disk->fds[i]);
     }
-    return seal(client, title, &sealing, work);
+    CLIENT_TRY(seal(client, title, &sealing, work));
+    disk->state = store_state(sealing.store);
+    disk->state.closed = disk->state.writer != 0;
+    return EXIT_DONE;
 }
 
 static enum exit_code description_store(const struct client_context *client,

@@ -25,9 +25,9 @@ enum exit_code backup_seal_rescued(const struct client_context *client,
 /* The files of a disk that an incremental backup has given. */
 struct unpacked_disk {
     int fds[STORE_FILE_COUNT];
-    struct disk_state state;
-    uint64_t size;      /* bytes, as the guest sees it */
-    bool only_verifies; /* The work gets no disk. */
+    struct disk_state state; /* A success makes this the exact, closed state of the files. */
+    uint64_t size;           /* bytes, as the guest sees it */
+    bool only_verifies;      /* The work gets no disk. */
 };
 /* The same from those, which it takes over. `title`: "the boot disk". */
 enum exit_code backup_seal_unpacked(const struct client_context *client, const char *title,

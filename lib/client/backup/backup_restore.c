@@ -293,15 +293,26 @@ static enum exit_code archive_unpack(struct disk_download *download, const struc
         STATUS_UNTRUSTED, &refusal);
 }
 
-static const Tccp__VmBackupDisk *disk_in(const Tccp__VmBackupManifest *manifest,
-                                         const struct digest *id)
+static const Tccp__VmBackupDisk *disk_in(const Tccp__VmBackupManifest *manifest, struct view id)
 {
     for (size_t i = 0; i < manifest->n_disks; i++) {
-        if (view_equal(protobuf_view(manifest->disks[i]->id), digest_view(id))) {
+        if (view_equal(protobuf_view(manifest->disks[i]->id), id)) {
             return manifest->disks[i];
         }
     }
     return NULL;
+}
+
+/* A disk that was attached later has its own first backup in the middle of the chain. */
+size_t backup_chain_follow(const struct backup_chain *chain, struct view id,
+                           const Tccp__VmBackupDisk *ret_disks[BACKUP_FULL_EVERY_MAX])
+{
+    for (size_t i = 0; i < chain->count && (ret_disks[i] = disk_in(chain->manifests[i], id)); i++) {
+        if (ret_disks[i]->is_full) {
+            return i + 1;
+        }
+    }
+    return 0;
 }
 
 static enum exit_code disk_unpack(const struct backup_chain *chain, const struct digest *id,
@@ -309,16 +320,14 @@ static enum exit_code disk_unpack(const struct backup_chain *chain, const struct
 {
     const struct client_context *client = chain->catalog->client;
     const Tccp__VmBackupDisk *disks[ARRAY_SIZE(chain->manifests)];
-    size_t count = 0;
+    size_t count = backup_chain_follow(chain, digest_view(id), disks);
 
-    /* A disk that was attached later has its own first backup in the middle of the chain. */
-    do {
-        disks[count] = count < chain->count ? disk_in(chain->manifests[count], id) : NULL;
-        if (!disks[count]) {
-            return client_fail_status(client, "follow the backup's chain", STATUS_MALFORMED);
-        }
-        download->total_size += disks[count]->archive->stored_size;
-    } while (!disks[count++]->is_full);
+    if (count == 0) {
+        return client_fail_status(client, "follow the backup's chain", STATUS_MALFORMED);
+    }
+    for (size_t i = 0; i < count; i++) {
+        download->total_size += disks[i]->archive->stored_size;
+    }
     for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
         if (image_work_scratch(download->work, &download->disk.fds[i]) != STATUS_OK) {
             return client_fail_errno(client, "write", download->work->folder);
@@ -354,7 +363,8 @@ static enum exit_code source_open(const struct backup_catalog *catalog,
 }
 
 static enum exit_code disk_restore(const struct backup_chain *chain, const Tccp__VmBackupDisk *disk,
-                                   bool only_verifies, struct image_work *work)
+                                   bool only_verifies, struct image_work *work,
+                                   struct disk_state *ret_state)
 {
     OWN(backup_sources) struct backup_sources sources = {.count = 0};
     OWN(disk_download)
@@ -376,7 +386,10 @@ static enum exit_code disk_restore(const struct backup_chain *chain, const Tccp_
     }
     CLIENT_TRY(disk_unpack(chain, &source->id, &download));
     (void)disk_state_of_message(disk->state, &download.disk.state);
-    return backup_seal_unpacked(chain->catalog->client, title.text, source, &download.disk, work);
+    CLIENT_TRY(
+        backup_seal_unpacked(chain->catalog->client, title.text, source, &download.disk, work));
+    *ret_state = download.disk.state;
+    return EXIT_DONE;
 }
 
 /* --- the whole --- */
@@ -396,13 +409,14 @@ static enum exit_code work_begin(const struct backup_chain *chain, const char *w
     return boot_files_keep(chain->catalog, work);
 }
 
-enum exit_code backup_chain_verify(const struct backup_chain *chain, const char *scratch)
+enum exit_code backup_chain_verify(const struct backup_chain *chain, const char *scratch,
+                                   struct disk_state ret_states[DISK_SLOT_COUNT])
 {
     OWN(image_work) struct image_work work = {.key_file = NULL};
 
     CLIENT_TRY(work_begin(chain, "verify the backup", scratch, &work));
     for (size_t i = 0; i < chain->manifests[0]->n_disks; i++) {
-        CLIENT_TRY(disk_restore(chain, chain->manifests[0]->disks[i], true, &work));
+        CLIENT_TRY(disk_restore(chain, chain->manifests[0]->disks[i], true, &work, &ret_states[i]));
     }
     return EXIT_DONE;
 }
@@ -428,7 +442,9 @@ enum exit_code backup_chain_restore(const struct backup_chain *chain,
         for (size_t k = 0; k < request->left_out_count; k++) {
             is_left_out |= strcmp(request->left_out[k], manifest->disks[i]->name) == 0;
         }
-        CLIENT_TRY(is_left_out ? EXIT_DONE : disk_restore(chain, manifest->disks[i], false, &work));
+        CLIENT_TRY(is_left_out ? EXIT_DONE
+                               : disk_restore(chain, manifest->disks[i], false, &work,
+                                              &(struct disk_state){0}));
     }
     CLIENT_TRY(
         image_work_sign(catalog->client, &work, catalog->query->identity, &request->perimeter_id));

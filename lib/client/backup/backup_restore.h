@@ -27,8 +27,15 @@ DEFINE_OWN_VALUE(backup_chain, backup_chain_free)
 enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s,
                                  struct backup_chain *chain);
 
-/* The files are unpacked in a directory beside `scratch`, which must not exist. */
-enum exit_code backup_chain_verify(const struct backup_chain *chain, const char *scratch);
+/* Lists what the manifests have of one disk, from the newest back to its full backup. Returns how
+ * many those are, or 0 if the chain breaks off. */
+size_t backup_chain_follow(const struct backup_chain *chain, struct view id,
+                           const Tccp__VmBackupDisk *ret_disks[BACKUP_FULL_EVERY_MAX]);
+
+/* The files are unpacked in a directory beside `scratch`, which must not exist. The states are
+ * those of the newest manifest's disks, which after a crash can be later than the manifest says. */
+enum exit_code backup_chain_verify(const struct backup_chain *chain, const char *scratch,
+                                   struct disk_state ret_states[DISK_SLOT_COUNT]);
 
 struct restore_request {
     const char *out, *key_file; /* as in struct export_request */

@@ -304,6 +304,20 @@ static enum status memory_restore(const struct disk_place *place, uint64_t numbe
     return step(place->storage, "restore", ret_refusal);
 }
 
+static enum status memory_rewrite(const struct disk_place *place, storage_fill fill, void *argument,
+                                  UNUSED struct disk_copying *copying, struct refusal *ret_refusal)
+{
+    OWN(disk_handle) struct disk_handle handle = {0};
+    struct file_sink files = {.files = &handle};
+
+    TRY(memory_open(place, 0, DISK_FILES_ANY, &handle, ret_refusal));
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        ASSERT(ftruncate(handle.fds[i], 0) == 0);
+    }
+    TRY(fill(argument, &(struct copy_sink){.argument = &files, .write = file_sink_write}));
+    return step(place->storage, "rewrite", ret_refusal);
+}
+
 static enum status memory_write_record(const struct disk_place *place, enum disk_record record,
                                        struct view content)
 {
@@ -660,7 +674,7 @@ static void memory_log_check(UNUSED const struct storage *storage, UNUSED enum s
 
 #define MEMORY_OPERATIONS                                                                          \
     .open = memory_open, .open_read_only = memory_open_read_only, .snapshot = memory_snapshot,     \
-    .restore = memory_restore, .write_record = memory_write_record,                                \
+    .restore = memory_restore, .rewrite = memory_rewrite, .write_record = memory_write_record,     \
     .read_record = memory_read_record, .survey = memory_survey,                                    \
     .remove_snapshots = memory_remove_snapshots, .erase = memory_erase, .keep = memory_keep,       \
     .keep_snapshot = memory_keep_snapshot, .list = memory_list, .read_copy = memory_read_copy,     \

@@ -371,6 +371,27 @@ CONTRACT(a_restore_that_is_refused_or_cancelled_leaves_the_disk)
     assert_int_equal(letter_of(place, 7), 'a');
 }
 
+static enum status one_block_fill(UNUSED void *argument, const struct copy_sink *sink)
+{
+    uint8_t block[STORE_BLOCK_SIZE];
+
+    memset(block, 'n', sizeof block);
+    return sink->write(sink->argument, STORE_FILE_DATA, NEAR_OFFSET, VIEW_OF_ARRAY(block));
+}
+
+CONTRACT(a_rewritten_disk_keeps_its_snapshots_and_nothing_of_its_contents)
+{
+    OWN(disk_handle) struct disk_handle handle = {0};
+
+    snapshot_write(place, 1, 'a');
+    assert_ok(fixture.driver->rewrite(place, one_block_fill, NULL, &fixture.copying, &refusal));
+    assert_ok(fixture.driver->open_read_only(place, 0, &handle, &refusal));
+    assert_int_equal(letter_at(&handle, STORE_FILE_DATA, NEAR_OFFSET), 'n');
+    assert_int_equal(letter_at(&handle, STORE_FILE_DATA, FAR_OFFSET), 0);
+    assert_int_equal(letter_at(&handle, STORE_FILE_LOG, NEAR_OFFSET), 0);
+    assert_int_equal(letter_of(place, 1), 'a');
+}
+
 CONTRACT(the_copy_loop_copies_a_snapshot_without_its_holes)
 {
     struct memory_storage *other = memory_storage_new(false);
