@@ -244,7 +244,8 @@ void admin_vm_rekey(struct admin_call *call)
                               .vm = {.rekey_step = request->step,
                                      .grace_ms = request->grace_ms,
                                      .keeps_files = request->keep_files,
-                                     .origin = protobuf_view(request->origin)}};
+                                     .origin = protobuf_view(request->origin),
+                                     .heritage = protobuf_view(request->heritage)}};
 
     /* An id of another size counts as none, which the state compares with its own. */
     (void)!digest_of_view(protobuf_view(request->successor), &command.vm.successor);

@@ -7,6 +7,8 @@
 
 #include "lib/protocol/vm/vm_box.h"
 
+enum { REKEY_LEVEL = 9 }; /* the command level that has them */
+
 enum rekey_step {
     REKEY_BEGIN = 1, /* Stops the old VM, and deletes a successor that has not taken over. */
     REKEY_HAND_OVER, /* The successor gets the NICs, and may start. */

@@ -680,7 +680,7 @@ struct command {
             uint64_t labels_number;          /* VM_LABELED */
             uint32_t rekey_step;             /* VM_REKEYED, with grace_ms and keeps_files */
             struct digest successor;         /* VM_REKEYED */
-            struct view origin;              /* VM_REKEYED */
+            struct view origin, heritage;    /* VM_REKEYED */
             uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */
             uint64_t memory_size;            /* VM_RESIZED; likewise */
             struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */

@@ -698,7 +698,8 @@ BODY(VM_REKEYED, vm_rekeyed,
     OPTIONAL_DIGEST(successor, vm.successor),
     VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS),
     VALUE(keep_files, vm.keeps_files),
-    VIEW(origin, vm.origin, 0, VM_ORIGIN_BOX_SIZE));
+    VIEW(origin, vm.origin, 0, VM_ORIGIN_BOX_SIZE),
+    VIEW(heritage, vm.heritage, 0, BACKUP_HERITAGE_SIZE_MAX));
 BODY(VM_RESIZED, vm_resized,
     DIGEST(vm, vm.vm),
     VALUE(vcpu_count, vm.vcpu_count),

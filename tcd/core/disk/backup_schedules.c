@@ -166,6 +166,9 @@ const char *vm_backups_obstacle(const struct registry *registry, const struct vm
     if (backup_places_obstacle(vm)) {
         return backup_places_obstacle(vm);
     }
+    if (vm->rekey.phase != REKEY_NONE) {
+        return "the VM's rekey is unfinished";
+    }
     if (recovery_doubts(registry, vm)) {
         return "the coordinator was recovered, and still looks for the VM";
     }

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
@@ -291,6 +292,10 @@ static enum refusal_code finish(struct registry *registry, struct vm *old, struc
     }
     TRY_VERDICT(check_disks(registry, old));
     TRY_VERDICT(check_ended(registry, old));
+    TRY_VERDICT(backup_places_inherit(registry, successor, old, registry->command->vm.heritage));
+    if (successor->disk.owners.table.size > 0 && successor->disk.owners.former.size == 0) {
+        successor->disk.owners.former = state_copy(bytes_view(&old->disk.owners.former));
+    }
     delete_with_disks(registry, old);
     successor->rekey = (struct vm_rekey){0};
     successor->origin = state_copy(registry->command->vm.origin);
