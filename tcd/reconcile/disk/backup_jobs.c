@@ -3,10 +3,12 @@
 #include "lib/base/arithmetic.h"
 #include "lib/base/message.h"
 #include "lib/crypto/entropy.h"
+#include "tcd/core/disk/backup_checks.h"
 #include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/vm_backups.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define STEP(name) TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_##name
@@ -18,7 +20,11 @@ enum {
 };
 
 struct backup_result {
-    bool lacks_base;
+    bool lacks_base, is_authenticated;
+    uint64_t damaged_s, manifest_size;
+    uint64_t release_proposed_ms;
+    size_t sealed_size; /* 0: the node has not been sent the keys */
+    uint8_t sealed_keys[DISK_SLOT_COUNT * SHA256_SIZE + HPKE_OVERHEAD];
     struct backup_archive archives[DISK_SLOT_COUNT];
 };
 
@@ -54,6 +60,70 @@ static void command_propose(struct backup_jobs *jobs, const struct vm *vm, struc
     }
 }
 
+/* --- keys --- */
+
+struct key_request {
+    struct backup_jobs *jobs;
+    struct digest vm;
+};
+
+/* A majority still follows this leader, so the state knows of every revoked node. */
+static void keys_seal(void *argument, enum status status)
+{
+    const struct key_request request = *(struct key_request *)argument;
+    struct reconcile_context *context = request.jobs->context;
+    const struct vm *vm =
+        status == STATUS_OK ? registry_vm(context_registry(context), &request.vm) : NULL;
+    struct job *job = vm ? job_find(context, &vm->disk, JOB_BACKUP) : NULL;
+    const struct node *node =
+        job ? registry_node_by_registration(context_registry(context), job->attempt.registration)
+            : NULL;
+    OWN(bytes) struct bytes sealed = {0};
+    struct backup_result *result;
+    struct refusal refusal;
+
+    free(argument);
+    if (!node || job->attempt.step != STEP(UPLOAD) ||
+        job->attempt.registration != vm->backups.attempt.keyed_registration) {
+        return;
+    }
+    status = key_release_for_backup(request.jobs->keys, vm, node, &sealed, &refusal);
+    if (status == STATUS_OK) {
+        result = job_result(job, sizeof *result);
+        result->sealed_size = sealed.size;
+        memcpy(result->sealed_keys, sealed.data, sealed.size);
+        job->sent_ms = 0;
+    } else {
+        job_fail(job, status == STATUS_REFUSED ? refusal.detail : status_text(status));
+    }
+    context_visit(context, &vm->id);
+}
+
+/* Takes the next step towards the job's sealed keys: first the commit, then the confirmation. */
+static void keys_request(struct backup_jobs *jobs, const struct vm *vm, const struct node *node,
+                         struct job *job)
+{
+    struct reconcile_context *context = jobs->context;
+    struct backup_result *result = job_result(job, sizeof *result);
+    const char *obstacle = backup_checks_key_obstacle(context_registry(context), vm, node);
+    struct key_request *request;
+
+    if (obstacle) {
+        job_fail(job, obstacle);
+    } else if (vm->backups.attempt.keyed_registration != node->registration.id) {
+        if (context_is_due(context, &result->release_proposed_ms, AGAIN_MS)) {
+            context_propose(context, vm, node,
+                            &(struct command){.kind = COMMAND_VM_BACKUP_KEYS_RELEASED,
+                                              .backup.time_s = job->attempt.number});
+        }
+    } else if (job_order_is_due(context, job, node) && (request = malloc(sizeof *request))) {
+        *request = (struct key_request){jobs, vm->id};
+        if (consensus_read(context->consensus, keys_seal, request) != STATUS_OK) {
+            free(request);
+        }
+    }
+}
+
 /* --- steps --- */
 
 static void step_cancel(struct backup_jobs *jobs, const struct vm *vm)
@@ -76,8 +146,12 @@ static void step_cancel(struct backup_jobs *jobs, const struct vm *vm)
 static void order_send(struct backup_jobs *jobs, const struct vm *vm, struct job *job)
 {
     const struct backup_result *result = job_result(job, sizeof *result);
-    const struct backup_step step = {vm, (Tccp__VmBackupStep)job->attempt.step, job->attempt.number,
-                                     result->archives};
+    const struct backup_step step = {vm,
+                                     (Tccp__VmBackupStep)job->attempt.step,
+                                     job->attempt.number,
+                                     result->archives,
+                                     {result->sealed_keys, result->sealed_size},
+                                     result->is_authenticated};
     OWN(wiped_bytes) struct bytes order = {0};
     struct refusal refusal = {0};
     const enum status status =
@@ -116,7 +190,10 @@ static struct job *steps_drive(struct backup_jobs *jobs, const struct vm *vm, ui
         step_cancel(jobs, vm);
         job = job_pursue(jobs->context, &vm->disk, JOB_BACKUP, attempt);
     }
-    if (job_order_is_due(jobs->context, job, node)) {
+    if (job->attempt.step == STEP(UPLOAD) && node_has(node, CAPABILITY_BACKUP_CHECKS) &&
+        ((struct backup_result *)job_result(job, sizeof(struct backup_result)))->sealed_size == 0) {
+        keys_request(jobs, vm, node, job);
+    } else if (job_order_is_due(jobs->context, job, node)) {
         order_send(jobs, vm, job);
     }
     return NULL;
@@ -141,6 +218,9 @@ static void attempt_drive(struct backup_jobs *jobs, const struct vm *vm)
     }
     result = job_result(job, sizeof *result);
     command.backup.is_full = result->lacks_base;
+    command.backup.is_authenticated = result->is_authenticated;
+    command.backup.damaged_s = result->damaged_s;
+    command.backup.stored_size = result->manifest_size;
     for (unsigned i = 0; job->outcome == JOB_DONE && i < disks.count; i++) {
         command.kind = COMMAND_VM_BACKUP_MADE;
         command.backup.stored_size += result->archives[i].stored_size;
@@ -250,7 +330,19 @@ void backup_jobs_reported(struct reconcile_context *context, const struct vm *vm
     const bool is_uploaded = job->outcome == JOB_DONE && job->attempt.step == STEP(UPLOAD);
 
     result->lacks_base = job->outcome == JOB_FAILED && report->lacks_base;
-    if (is_uploaded && report->archive_count != vm->backups.attempt.disk_count) {
+    if (is_uploaded) {
+        result->is_authenticated = report->is_authenticated && result->sealed_size > 0;
+    } else if (result->is_authenticated) {
+        result->manifest_size = report->manifest_size;
+        result->damaged_s = report->damaged_s;
+    }
+    /* Nodes of different releases pack different parts, and the older ones keep what is there. */
+    if (is_uploaded &&
+        (!backup_checks_fit_chain(&vm->backups, result->is_authenticated) ||
+         (vm->backups.attempt.keyed_registration != 0 && !result->is_authenticated))) {
+        result->lacks_base = true;
+        job_fail(job, "its node runs another release than the one that began it or its chain");
+    } else if (is_uploaded && report->archive_count != vm->backups.attempt.disk_count) {
         job_fail(job, "its node did not describe the upload of each disk");
     } else if (is_uploaded) {
         memcpy(result->archives, report->archives, sizeof result->archives);

@@ -4,6 +4,8 @@
  *
  * Invariants:
  * - A backup is committed only after the node has stored its manifest.
+ * - It counts as authenticated only if the node had the keys, has used them, and has then found the
+ *   whole chain at the destination.
  * - Only the report of the node that was asked, about the step that was asked for, counts.
  * - A new leader or another node repeats the steps from the first. That uploads only what is
  * missing.

@@ -23,6 +23,8 @@ struct order_draft {
     Tccp__VmBackupOrder order;
     Tccp__ImageStore store_message, image_store_message;
     Tccp__VmBackupSource disks[DISK_SLOT_COUNT], *disk_list[DISK_SLOT_COUNT];
+    Tccp__DiskState states[DISK_SLOT_COUNT];
+    Tccp__VmBackupStored chain[BACKUP_FULL_EVERY_MAX], *chain_list[BACKUP_FULL_EVERY_MAX];
     Tccp__VmBackupBlob blobs[BACKUP_BLOB_COUNT_MAX], *blob_list[BACKUP_BLOB_COUNT_MAX];
 };
 
@@ -130,10 +132,9 @@ static enum status origin_add(struct order_draft *draft, const struct disk *disk
     return STATUS_OK;
 }
 
-static enum status upload_describe(const struct store_logins *logins, struct order_draft *draft)
+static enum status blobs_describe(struct order_draft *draft)
 {
     const struct attempt_disks disks = vm_backups_disks(draft->vm);
-    const struct vm_backups *backups = &draft->vm->backups;
     const struct image_manifest *image = &draft->request.manifest;
     const char *location = draft->request.image_location;
 
@@ -141,6 +142,32 @@ static enum status upload_describe(const struct store_logins *logins, struct ord
     blob_add(draft, &image->kernel.digest, image->kernel.size, location);
     blob_add(draft, &image->initrd.digest, image->initrd.size, location);
     blob_add(draft, profile_of(draft), 0, location);
+    for (unsigned i = 0; i < disks.count; i++) {
+        if (disks.at[i].disk->origin.size > 0) {
+            TRY(origin_add(draft, disks.at[i].disk, &draft->origins[i]));
+        }
+    }
+    draft->order.blobs = draft->blob_list;
+    return STATUS_OK;
+}
+
+/* The index of the first kept backup that the attempt continues, or the count for a full one. */
+static unsigned chain_start(const struct vm_backups *backups)
+{
+    unsigned start = backups->kept_count;
+
+    while (backups->base_count > 0 && !backups->kept[--start].is_full) {
+    }
+    return start;
+}
+
+static enum status upload_describe(const struct store_logins *logins, struct view sealed_keys,
+                                   struct order_draft *draft)
+{
+    const struct attempt_disks disks = vm_backups_disks(draft->vm);
+    const struct vm_backups *backups = &draft->vm->backups;
+
+    TRY(blobs_describe(draft));
     for (unsigned i = 0; i < disks.count; i++) {
         const struct attempt_disk *disk = &disks.at[i];
         Tccp__VmBackupSource *source = draft->disk_list[i] = &draft->disks[i];
@@ -150,25 +177,57 @@ static enum status upload_describe(const struct store_logins *logins, struct ord
         source->number = disk->snapshot->number;
         source->since = disk->since;
         source->sequence = disk->snapshot->state.sequence;
-        if (disk->disk->origin.size > 0) {
-            TRY(origin_add(draft, disk->disk, &draft->origins[i]));
-        }
+        source->state = disk_state_to_message(&disk->snapshot->state, &draft->states[i]);
+        source->name = protobuf_string(disk->disk->name.text);
     }
-    for (unsigned i = 0; backups->base_count > 0 && i < backups->kept_count; i++) {
-        draft->bases[0] = backups->kept[i].is_full ? backups->kept[i].time_s : draft->bases[0];
-        draft->bases[1] = backups->kept[i].time_s;
+    draft->order.sealed_keys = protobuf_data(sealed_keys);
+    /* With keys, the last step checks all of the chain instead. */
+    if (backups->base_count > 0 && sealed_keys.size == 0) {
+        draft->bases[0] = backups->kept[chain_start(backups)].time_s;
+        draft->bases[1] = backups->kept[backups->kept_count - 1].time_s;
         draft->order.n_bases = ARRAY_SIZE(draft->bases);
     }
     draft->order.bases = draft->bases;
     draft->order.n_disks = disks.count;
     draft->order.disks = draft->disk_list;
-    draft->order.blobs = draft->blob_list;
     draft->order.storage = protobuf_string(draft->vm->disk.storage);
     if (store_logins_of_nodes(logins, &draft->image_store, NULL) == STATUS_OK) {
         draft->order.image_store =
             image_store_to_message(&draft->image_store, &draft->image_store_message);
     }
     return STATUS_OK;
+}
+
+/* --- the chain --- */
+
+static void stored_add(struct order_draft *draft, uint64_t time_s, uint64_t size)
+{
+    Tccp__VmBackupStored *stored = &draft->chain[draft->order.n_chain];
+
+    tccp__vm_backup_stored__init(stored);
+    stored->time_s = time_s;
+    stored->size = size;
+    draft->chain_list[draft->order.n_chain++] = stored;
+}
+
+static enum status chain_describe(const struct backup_step *step, struct order_draft *draft)
+{
+    const struct vm_backups *backups = &step->vm->backups;
+    const unsigned start = chain_start(backups);
+    uint64_t size = 0;
+
+    if (backups->kept_count - start >= ARRAY_SIZE(draft->chain)) {
+        return STATUS_TOO_LARGE;
+    }
+    for (unsigned i = start; i < backups->kept_count; i++) {
+        stored_add(draft, backups->kept[i].time_s, backups->kept[i].stored_size);
+    }
+    for (unsigned i = 0; i < backups->attempt.disk_count; i++) {
+        size += step->archives[i].stored_size;
+    }
+    stored_add(draft, step->time_s, size);
+    draft->order.chain = draft->chain_list;
+    return blobs_describe(draft);
 }
 
 /* --- the manifest --- */
@@ -288,9 +347,10 @@ enum status backup_orders_build(const struct reconcile_context *context,
     draft.order.is_image_store = place.destination.size == 0;
     draft.order.directory = draft.directory.text;
     if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD) {
-        TRY(upload_describe(logins, &draft));
+        TRY(upload_describe(logins, step->sealed_keys, &draft));
     } else if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_FINISH) {
         TRY(manifest_make(context_registry(context), step, &draft));
+        TRY(step->is_authenticated ? chain_describe(step, &draft) : STATUS_OK);
     }
     return protobuf_pack(&draft.order.base, BACKUP_ORDER_SIZE_MAX, ret_order);
 }

@@ -25,6 +25,8 @@ struct backup_step {
     Tccp__VmBackupStep kind;
     uint64_t time_s;
     const struct backup_archive *archives; /* for the manifest, in the order of the disks */
+    struct view sealed_keys;               /* for the upload; empty if the node gets none */
+    bool is_authenticated;                 /* The last step then checks the whole chain. */
 };
 
 /* The path at the destination. It can hold a secret, which only administrators may see. */

@@ -318,7 +318,10 @@ struct storage_report disk_commands_read_backup_report(const Tccp__VmBackupRepor
                                             .step = message->step,
                                             .progress.copied_size = message->uploaded_size,
                                             .detail = message->is_done ? "" : message->detail},
-                                    .lacks_base = message->lacks_base};
+                                    .lacks_base = message->lacks_base,
+                                    .damaged_s = message->damaged_s,
+                                    .manifest_size = message->manifest_size,
+                                    .is_authenticated = message->is_authenticated};
     bool is_valid = message->n_archives <= DISK_SLOT_COUNT;
 
     for (size_t i = 0; is_valid && i < message->n_archives; i++) {

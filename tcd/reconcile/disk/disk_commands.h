@@ -49,6 +49,8 @@ struct storage_report {
     const char *address;   /* The destination of a transfer offers this and the secret. */
     struct view secret;
     bool lacks_base; /* The destination no longer has the backup that this one would continue. */
+    uint64_t damaged_s, manifest_size; /* These three are as in a VmBackupReport. */
+    bool is_authenticated;
     size_t archive_count;
     struct backup_archive archives[DISK_SLOT_COUNT];
 };

@@ -3,10 +3,14 @@
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
+#include "lib/protocol/disk/disk_layer_key.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vtpm.h"
+#include "lib/protocol/wire/sealing.h"
+#include "tcd/core/disk/backup_checks.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/placement.h"
@@ -447,6 +451,75 @@ enum status key_release_open_ticket(const struct key_release *keys, const struct
 
     ticket_open(keys, vm, request, ticket_keep, &copy);
     return copy.status;
+}
+
+/* --- the keys of the disks, for a backup --- */
+
+static enum status layer_key_of(const struct disk *disk, struct view vm_key, uint8_t *ret_key)
+{
+    OWN(secret) struct secret box_key = {0};
+    OWN(secret) struct secret disk_key = {0};
+    OWN(secret) struct secret layer_key = {0};
+
+    if (disk->is_data) {
+        TRY(vm_box_key(vm_key, BOX_DISK_KEY, &disk->vm->id, &box_key));
+        TRY(disk_key_box_open(secret_view(&box_key), &disk->id, disk->name.text,
+                              bytes_view(&disk->origin), bytes_view(&disk->key_box), &disk_key));
+    } else {
+        TRY(vm_disk_key(vm_key, &disk->id, &disk_key));
+    }
+    TRY(disk_layer_key(secret_view(&disk_key), &layer_key));
+    memcpy(ret_key, layer_key.data, layer_key.size);
+    return STATUS_OK;
+}
+
+static enum status layer_keys_seal(const struct key_release *keys, const struct vm *vm,
+                                   const struct node *node, struct view vm_key,
+                                   struct bytes *ret_sealed)
+{
+    const struct attempt_disks disks = vm_backups_disks(vm);
+    OWN(secret) struct secret layer_keys = {0};
+    OWN(secret) struct secret entropy = {0};
+    OWN(bytes) struct bytes info = {0};
+
+    TRY(secret_new((size_t)disks.count * SHA256_SIZE, &layer_keys));
+    for (size_t i = 0; i < disks.count; i++) {
+        TRY(layer_key_of(disks.at[i].disk, vm_key, layer_keys.data + i * SHA256_SIZE));
+    }
+    TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
+    entropy_fill(entropy.data, entropy.size);
+    TRY(sealing_info(SEALING_BACKUP, authority_scope(keys->context->keyring->authority), &info));
+    return hpke_seal(VIEW_OF_ARRAY(node->registration.tk_kem), bytes_view(&info),
+                     digest_view(&vm->id), secret_view(&layer_keys), entropy.data, ret_sealed);
+}
+
+enum status key_release_for_backup(struct key_release *keys, const struct vm *vm,
+                                   const struct node *node, struct bytes *ret_sealed,
+                                   struct refusal *ret_refusal)
+{
+    const char *obstacle = backup_checks_key_obstacle(context_registry(keys->context), vm, node);
+    struct release release = {.keys = keys,
+                              .purpose = backup_checks_is_elsewhere(vm, node) ? ORDER_MIGRATE
+                                                                              : ORDER_LAUNCH};
+    OWN(launch_request) struct launch_request request = {0};
+    OWN(policy_change) struct policy_change change = {0};
+    OWN(ticket) struct ticket ticket = {0};
+
+    if (vm->backups.attempt.keyed_registration != node->registration.id ||
+        vm_backups_disks(vm).failure) {
+        obstacle = "the keys of its disks were not released to its node";
+    }
+    if (obstacle) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT, "%s", obstacle);
+    }
+    TRY(launch_request_parse(bytes_view(&vm->request), &request, ret_refusal));
+    release.request = request;
+    if (key_release_open_ticket(keys, vm, &request, &ticket) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_TICKET, "the coordinator cannot open the VM's ticket");
+    }
+    TRY(change_verify(&release, vm, &ticket, &change, ret_refusal));
+    TRY(check_owners_policy(&release, node, &ticket, &change, ret_refusal));
+    return layer_keys_seal(keys, vm, node, ticket.secret.key, ret_sealed);
 }
 
 /* --- the last order, and repeating it --- */

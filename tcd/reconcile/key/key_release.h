@@ -8,6 +8,7 @@
  *   and only if the generation and the recipient's registration are still those of the commit.
  * - The policy that the customer sealed, or that an owner has signed since, must allow the node.
  *   The state's copy of the policy is not enough.
+ * - The keys of the disks alone also go to a node that backs them up, under the same checks.
  * - An order counts as sent only once the link to the node has accepted it.
  */
 #ifndef TCCP_TCD_KEY_RELEASE_H
@@ -65,6 +66,12 @@ void key_release_try_ticket(const struct key_release *keys, const struct vm *vm,
 WARN_UNUSED enum status key_release_open_ticket(const struct key_release *keys, const struct vm *vm,
                                                 const struct launch_request *request,
                                                 struct ticket *ret_ticket);
+/* Seals the layer keys of the disks in the VM's backup attempt to the node. Call it only after a
+ * majority has confirmed this leader. It refuses unless the state has released them to that node.
+ */
+WARN_UNUSED enum status key_release_for_backup(struct key_release *keys, const struct vm *vm,
+                                               const struct node *node, struct bytes *ret_sealed,
+                                               struct refusal *ret_refusal);
 /* The CA certificate of the VM's vTPM, vouched for by the current tc_sign. */
 WARN_UNUSED enum status key_release_vtpm_ca(const struct key_release *keys, const struct vm *vm,
                                             enum vtpm_ca_form form, struct bytes *ret_der);
