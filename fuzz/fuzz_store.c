@@ -4,6 +4,7 @@
  * to hold.
  */
 #include "lib/disk/store_format.h"
+#include "lib/disk/store_increment.h"
 #include "tests/support/disk/store_folder.h"
 
 #include <string.h>
@@ -103,6 +104,36 @@ static void use(struct store *store)
     ASSERT(store_close(store) == STATUS_OK);
 }
 
+static enum status unaligned_read(void *folder, enum store_file file, uint64_t offset,
+                                  void *ret_data, size_t size)
+{
+    for (size_t at = 0; at < size; at += STORE_BLOCK_SIZE) {
+        memcpy((uint8_t *)ret_data + at,
+               store_folder_get(folder, file, (offset + at) / STORE_BLOCK_SIZE), STORE_BLOCK_SIZE);
+    }
+    return STATUS_OK;
+}
+
+static enum status on_part(UNUSED void *argument, struct store_part *part,
+                           const struct store_files *files)
+{
+    static uint8_t buffer[STORE_PART_SIZE_MAX];
+
+    return store_part_pack(part, files, "part", buffer, &(struct view){0});
+}
+
+static void back_up(struct store_folder *folder, struct disk_state state)
+{
+    const struct store_increment increment = {.files = {.read = unaligned_read, .argument = folder},
+                                              .key = VIEW_OF_ARRAY(key),
+                                              .state = state,
+                                              .on_part = on_part};
+    struct refusal refusal;
+    const enum status status = store_increment_make(&increment, &(uint64_t){0}, &refusal);
+
+    ASSERT(status == STATUS_OK || status == STATUS_REFUSED);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     OWN(store_folder) struct store_folder folder = {0};
@@ -131,6 +162,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     ASSERT(folder.writes == 0);
     if (status == STATUS_OK) {
+        back_up(&folder, config.remembered);
         use(store);
     }
     return 0;

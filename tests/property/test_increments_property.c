@@ -4,6 +4,7 @@
  * and read the same. `test_increments_property SEED` replays one run.
  */
 #include "lib/disk/store_changes.h"
+#include "lib/disk/store_increment.h"
 #include "lib/disk/store_part.h"
 #include "tests/property/repetitions.h"
 #include "tests/support/base/test.h"
@@ -25,8 +26,12 @@ struct world {
     struct disk_state remembered;
     uint64_t since;
     uint64_t backups, dirty_backups;
+    bool has_key; /* The backups are authenticated. */
     struct store_part part;
 };
+
+static const uint8_t key[STORE_KEY_SIZE] = {1};
+static _Alignas(STORE_BLOCK_SIZE) uint8_t buffer[STORE_PART_SIZE_MAX];
 
 #define expect(world, condition)                                                                   \
     do {                                                                                           \
@@ -38,7 +43,6 @@ struct world {
 static struct store *opened(const struct world *world, struct store_folder *folder,
                             struct disk_state state)
 {
-    static const uint8_t key[STORE_KEY_SIZE] = {1};
     const struct store_config config = {store_folder_files(folder), VIEW_OF_ARRAY(key), state,
                                         UINT64_C(32) * STORE_BLOCK_SIZE};
     struct store *store = NULL;
@@ -106,33 +110,85 @@ static void same_content_check(const struct world *world, struct store *one, str
     }
 }
 
+struct packing {
+    struct store_folder *snapshot, *unpacked;
+    uint64_t read_count, garbled_read; /* The latter counts from 1. */
+    size_t block_count;
+};
+
+static enum status packing_read(void *argument, enum store_file file, uint64_t offset,
+                                void *ret_data, size_t size)
+{
+    struct packing *packing = argument;
+
+    TRY(unaligned_read(packing->snapshot, file, offset, ret_data, size));
+    if (++packing->read_count == packing->garbled_read) {
+        for (size_t at = 0; at < size; at += STORE_BLOCK_SIZE) {
+            ((uint8_t *)ret_data)[at + 45] ^= 1;
+        }
+    }
+    return STATUS_OK;
+}
+
+static enum status on_part(void *argument, struct store_part *part, const struct store_files *files)
+{
+    struct packing *packing = argument;
+    struct store_unpacker unpacker = {.write = on_extent, .argument = packing->unpacked};
+    struct view bytes;
+
+    TRY(store_part_pack(part, files, "part", buffer, &bytes));
+    assert_int_equal(store_part_unpack(bytes, "another", &unpacker), STATUS_UNTRUSTED);
+    assert_int_equal(store_part_unpack(bytes, "part", &unpacker), STATUS_OK);
+    packing->block_count += bytes.size / STORE_BLOCK_SIZE;
+    return STATUS_OK;
+}
+
+static enum status pack_with_key(struct packing *packing, struct disk_state state, uint64_t *since)
+{
+    const struct store_increment increment = {{.read = packing_read, .argument = packing},
+                                              VIEW_OF_ARRAY(key),
+                                              state,
+                                              *since,
+                                              on_part,
+                                              packing};
+    struct refusal refusal;
+
+    return store_increment_make(&increment, since, &refusal);
+}
+
+static enum status pack_without_key(struct world *world, struct packing *packing,
+                                    struct disk_state state)
+{
+    const struct store_files files = {.read = packing_read, .argument = packing};
+    struct store_reach reach;
+
+    TRY(store_changes_find(&(struct store_changes){files, world->since, on_block, &world->part},
+                           &reach));
+    expect(world, reach.sequence >= state.sequence);
+    world->since = reach.next_since;
+    return on_part(packing, &world->part, &files);
+}
+
 /* Returns the number of blocks in the increment. */
 static size_t back_up(struct world *world, struct disk_state state)
 {
-    static _Alignas(STORE_BLOCK_SIZE) uint8_t buffer[STORE_PART_SIZE_MAX];
     OWN(store_folder) struct store_folder snapshot = store_folder_copy(&world->folder);
-    const struct store_changes changes = {store_folder_files(&snapshot), world->since, on_block,
-                                          &world->part};
-    struct store_unpacker unpacker = {.write = on_extent, .argument = &world->unpacked};
+    struct packing packing = {.snapshot = &snapshot, .unpacked = &world->unpacked};
     OWN(store) struct store *original = NULL;
     OWN(store) struct store *restored = NULL;
-    struct store_reach reach;
-    struct view bytes;
 
-    expect(world, store_changes_find(&changes, &reach) == STATUS_OK);
-    expect(world, reach.sequence >= state.sequence);
-    expect(world,
-           store_part_pack(&world->part,
-                           &(struct store_files){.read = unaligned_read, .argument = &snapshot},
-                           "part", buffer, &bytes) == STATUS_OK);
-    expect(world, store_part_unpack(bytes, "another", &unpacker) == STATUS_UNTRUSTED);
-    expect(world, store_part_unpack(bytes, "part", &unpacker) == STATUS_OK);
-    world->since = reach.next_since;
+    /* A restore begins with the last backup that holds all blocks. */
+    if (world->since == 0) {
+        store_folder_free(&world->unpacked);
+        world->unpacked = (struct store_folder){0};
+    }
+    expect(world, (world->has_key ? pack_with_key(&packing, state, &world->since)
+                                  : pack_without_key(world, &packing, state)) == STATUS_OK);
     world->backups++;
     original = opened(world, &snapshot, state);
     restored = opened(world, &world->unpacked, state);
     same_content_check(world, original, restored);
-    return bytes.size / STORE_BLOCK_SIZE;
+    return packing.block_count;
 }
 
 /* As the disk engine takes the snapshot of a running VM. */
@@ -207,6 +263,7 @@ static struct world *world_new(uint64_t seed)
 
     assert_non_null(world);
     world->seed = world->chance = seed;
+    world->has_key = seed % 4 < 2;
     return world;
 }
 
@@ -271,4 +328,146 @@ TEST(a_changed_page_fails_the_backup)
                                                                 0, on_block, &world->part},
                                         &reach),
                      STATUS_UNTRUSTED);
+}
+
+/* --- an operator who changes the files --- */
+
+static void block_write(struct world *world, size_t area, uint8_t value)
+{
+    uint8_t block[STORE_BLOCK_SIZE] = {value};
+
+    expect(world, store_write(world->store, areas[area] * STORE_BLOCK_SIZE, VIEW_OF_ARRAY(block)) ==
+                      STATUS_OK);
+}
+
+struct verdicts {
+    unsigned failed, restored;
+};
+
+/* Backs these files up in the place of the closed store's own, and leaves the world as it is. */
+static void attempt(struct world *world, struct store_folder *files, uint64_t garbled_read,
+                    struct verdicts *verdicts)
+{
+    OWN(store_folder) struct store_folder unpacked = store_folder_copy(&world->unpacked);
+    struct packing packing = {
+        .snapshot = files, .unpacked = &unpacked, .garbled_read = garbled_read};
+    const struct disk_state state = store_state(world->store);
+    const enum status status = pack_with_key(&packing, state, &(uint64_t){world->since});
+    OWN(store) struct store *restored = NULL;
+
+    if (status == STATUS_REFUSED) {
+        verdicts->failed++;
+        return;
+    }
+    expect(world, status == STATUS_OK);
+    restored = opened(world, &unpacked, state);
+    same_content_check(world, world->store, restored);
+    verdicts->restored++;
+}
+
+/* Each block in turn gets a flipped bit, a hole, and what it held at the previous backup. */
+static void file_garble(struct world *world, enum store_file file,
+                        const struct store_folder *earlier, struct verdicts *verdicts)
+{
+    static const uint8_t hole[STORE_BLOCK_SIZE];
+
+    for (size_t i = 0; i < world->folder.files[file].count * 3; i++) {
+        OWN(store_folder) struct store_folder files = store_folder_copy(&world->folder);
+        const uint64_t block = world->folder.files[file].blocks[i / 3].index;
+
+        if (i % 3 == 0) {
+            store_folder_flip(&files, file, block * STORE_BLOCK_SIZE + 45);
+        } else {
+            store_folder_put(&files, file, block,
+                             i % 3 == 1 ? hole : store_folder_get(earlier, file, block));
+        }
+        attempt(world, &files, 0, verdicts);
+    }
+}
+
+TEST(garbled_files_fail_the_backup_or_leave_it_whole)
+{
+    enum { READS_MAX = 48 };
+    struct verdicts by_file[STORE_FILE_COUNT] = {0}, by_read = {0};
+
+    for (uint64_t seed = 1; seed <= repetitions(2, 20); seed++) {
+        OWN(world) struct world *world = world_new(seed);
+        OWN(store_folder) struct store_folder earlier = {0};
+
+        world->has_key = true;
+        boot(world);
+        for (unsigned i = 0; i < 40; i++) {
+            expect(world, change(world) == STATUS_OK);
+            if (i == 30 && seed % 2 == 0) {
+                (void)back_up_live(world);
+                earlier = store_folder_copy(&world->folder);
+            }
+        }
+        expect(world, store_close(world->store) == STATUS_OK);
+        for (enum store_file file = 0; file <= STORE_FILE_LOG; file++) {
+            file_garble(world, file, &earlier, &by_file[file]);
+        }
+        for (uint64_t read = 1; read <= READS_MAX; read++) {
+            attempt(world, &world->folder, read, &by_read);
+        }
+    }
+    for (size_t i = 0; i < STORE_FILE_COUNT; i++) {
+        assert_true(by_file[i].failed > 0 && by_file[i].restored > 0);
+    }
+    assert_true(by_read.failed > 0);
+}
+
+TEST(the_files_of_an_earlier_or_a_later_snapshot_fail_the_backup)
+{
+    OWN(world) struct world *world = world_new(1);
+    OWN(store_folder) struct store_folder earlier = {0};
+    struct packing packing = {.snapshot = &world->folder, .unpacked = &world->unpacked};
+    struct verdicts verdicts = {0};
+    struct disk_state recorded;
+
+    boot(world);
+    block_write(world, 0, 1);
+    assert_int_equal(store_close(world->store), STATUS_OK);
+    recorded = store_state(world->store);
+    earlier = store_folder_copy(&world->folder);
+    store_go_on(world->store);
+    block_write(world, 0, 2);
+    assert_int_equal(store_close(world->store), STATUS_OK);
+    attempt(world, &earlier, 0, &verdicts);
+    assert_int_equal(verdicts.failed, 1);
+    assert_int_equal(pack_with_key(&packing, recorded, &world->since), STATUS_REFUSED);
+}
+
+/* The operator puts an older tree under the present log. Two rounds then become one, and leave the
+ * leaf in its other place, although nothing was written to it since the last backup. */
+TEST(a_chain_survives_rounds_that_are_repeated)
+{
+    OWN(world) struct world *world = world_new(1);
+    OWN(store_folder) struct store_folder earlier = {0};
+
+    boot(world);
+    earlier = store_folder_copy(&world->folder);
+    for (uint8_t value = 1; value <= 2; value++) {
+        block_write(world, 0, value);
+        assert_int_equal(store_settle(world->store), STATUS_OK);
+    }
+    (void)back_up_live(world);
+    world->remembered = store_state(world->store);
+    store_free(TAKE(world->store));
+    store_folder_take_file(&world->folder, STORE_FILE_TREE, &earlier);
+    boot(world);
+    block_write(world, 1, 3);
+    assert_int_equal(store_settle(world->store), STATUS_OK);
+    (void)back_up_live(world);
+}
+
+TEST(writes_that_a_crash_may_still_undo_are_no_base_for_an_increment)
+{
+    OWN(world) struct world *world = world_new(1);
+
+    boot(world);
+    block_write(world, 0, 1);
+    assert_int_equal(store_settle(world->store), STATUS_OK);
+    (void)back_up(world, world->remembered);
+    assert_int_equal(world->since, 0);
 }
