@@ -30,6 +30,8 @@ static void order_read(struct view bytes)
         ASSERT(*order->directory != '/' && *order->directory != '.');
         ASSERT(!strstr(order->directory, "/."));
         (void)backup_directory_matches(order->directory, order->storage);
+        ASSERT(!backup_name_is_salted(order->storage, NULL) ||
+               !backup_directory_matches(order->storage, ""));
     }
 }
 

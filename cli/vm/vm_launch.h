@@ -41,8 +41,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
     {"from", 0, "URL|DIR",                                                                         \
      "the bucket, or a local copy of it (default: the VM's destination, or else the image store)"},\
     BUCKET_OPTIONS,                                                                                \
-    {"launched-by", 0, "FILE",                                                                     \
-     "the public key that launched the VM, if it is not yours and the coordinator is not asked"}
+    {"launched-by", 0, "KEY",                                                                      \
+     "accept only a VM that this key id or public key file launched (default: ask, unless you did)"}
 #define KEY_FILE_OPTION                                                                            \
     {"key-file", 0, "FILE", "the image's key (default: vm.key in the image's directory)"}
 /* clang-format on */

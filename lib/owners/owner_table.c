@@ -151,6 +151,17 @@ unsigned owner_table_admin_count(const struct owner_table *table)
     return count;
 }
 
+bool owner_table_has_admin_not_in(const struct owner_table *table, const struct owner_table *other)
+{
+    for (unsigned i = 0; i < table->count; i++) {
+        if (table->owners[i].role == OWNER_ADMIN &&
+            owner_table_find(other, &table->owners[i].key_id).role != OWNER_ADMIN) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool owner_table_same_roles(const struct owner_table *one, const struct owner_table *other)
 {
     bool is_same = one->count == other->count;

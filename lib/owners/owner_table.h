@@ -62,6 +62,8 @@ struct owner_table owner_table_initial(const struct digest *subject, const struc
 /* For a key that is no owner, the result is all zeroes. */
 struct owner_entry owner_table_find(const struct owner_table *table, const struct digest *key_id);
 unsigned owner_table_admin_count(const struct owner_table *table);
+/* Whether one of the table's administrators is none in the other table. */
+bool owner_table_has_admin_not_in(const struct owner_table *table, const struct owner_table *other);
 /* Whether both give the same keys the same roles. */
 bool owner_table_same_roles(const struct owner_table *one, const struct owner_table *other);
 /* OWNER_NONE removes the key. Returns false if the table is full. */

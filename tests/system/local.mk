@@ -185,6 +185,7 @@ TESTS += %D%/disks/storage_marks.bats
 TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats
 # Scheduled incremental backups.
 TESTS += %D%/backups/extras.bats %D%/backups/scheduled.bats
+TESTS += %D%/backups/history.bats
 LONG_TESTS += %D%/backups/scheduled_faults.bats %D%/backups/rgw.bats
 LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.

@@ -44,19 +44,6 @@ enum exit_code backup_history_ask(struct client_session *session, const struct o
     return session_refusal(session) == REFUSAL_NONE ? exit_code : EXIT_DONE;
 }
 
-/* Returns an administrator of `one` who is none of `other`, or NULL. */
-static const struct digest *admin_only_in(const struct owner_table *one,
-                                          const struct owner_table *other)
-{
-    for (unsigned i = 0; i < one->count; i++) {
-        if (one->owners[i].role == OWNER_ADMIN &&
-            owner_table_find(other, &one->owners[i].key_id).role != OWNER_ADMIN) {
-            return &one->owners[i].key_id;
-        }
-    }
-    return NULL;
-}
-
 static enum status keys_write(const struct owned_vm *vm, const Tccp__VmBackups *status,
                               struct view box, const char *directory, struct refusal *ret_refusal)
 {
@@ -115,31 +102,37 @@ static void bucket_stop_report(const struct owned_vm *vm, const Tccp__VmBackups 
 
 /* This predicts what backup_places_note_owners() has decided, because the caller may have left. */
 static void store_move_report(struct client_session *session, const struct owned_vm *vm,
-                              const Tccp__VmBackups *status, const struct owner_table *owners)
+                              const Tccp__VmBackups *status, const struct owner_table *owners,
+                              bool replaces_key)
 {
     const struct digest caller = session_caller(session);
-    struct digest chooser = {{0}};
     const bool moves = has_places(session);
+    struct digest chooser = {{0}};
+    bool chooser_stays;
 
     (void)message_digest(status->plan->place, &chooser);
-    if (moves && (owner_table_find(owners, &chooser).role == OWNER_ADMIN ||
-                  owner_table_find(owners, &caller).role == OWNER_ADMIN)) {
+    chooser_stays = owner_table_find(owners, &chooser).role == OWNER_ADMIN;
+    if (moves && (chooser_stays || owner_table_find(owners, &caller).role == OWNER_ADMIN)) {
         client_note(vm->client, "the backups of %s continue in a new directory", vm->name);
-    } else if (owner_table_find(owners, &chooser).role != OWNER_ADMIN) {
+    } else if (moves && replaces_key && digest_equal(&chooser, &caller)) {
+        client_note(vm->client,
+                    "the backups of %s continue with the new key's login to the image store",
+                    vm->name);
+    } else if (!chooser_stays) {
         client_alert(vm->client, "backups-stopped",
-                     "the backups of %s wait for another administrator's directory: %s`tccpctl vm "
-                     "backup schedule %s --to image-store` chooses one",
-                     vm->name, moves ? "`user replace-key` moves them to the new key's, and " : "",
-                     hex_short(digest_view(&vm->id)).text);
+                     "the backups of %s have stopped, until an administrator runs `tccpctl vm "
+                     "backup schedule %s --to image-store`",
+                     vm->name, hex_short(digest_view(&vm->id)).text);
     }
 }
 
 void backup_history_follow_owners(struct client_session *session, const struct owned_vm *vm,
-                                  const Tccp__VmBackups *before, const struct owner_draft *draft)
+                                  const Tccp__VmBackups *before, const struct owner_draft *draft,
+                                  bool replaces_key)
 {
-    const bool has_lost = admin_only_in(&draft->shown, &draft->table);
+    const bool has_lost = owner_table_has_admin_not_in(&draft->shown, &draft->table);
 
-    if (admin_only_in(&draft->table, &draft->shown)) {
+    if (owner_table_has_admin_not_in(&draft->table, &draft->shown)) {
         for (size_t i = 0; i < before->n_earlier; i++) {
             keys_leave(vm, before, before->earlier[i]->destination, before->earlier[i]->directory);
         }
@@ -151,7 +144,7 @@ void backup_history_follow_owners(struct client_session *session, const struct o
     if (has_lost && before->plan->destination.len > 0) {
         bucket_stop_report(vm, before);
     } else if (has_lost) {
-        store_move_report(session, vm, before, &draft->table);
+        store_move_report(session, vm, before, &draft->table, replaces_key);
     }
 }
 

@@ -12,7 +12,8 @@ enum exit_code backup_history_ask(struct client_session *session, const struct o
 /* Call it after the draft was accepted. It says what becomes of the backups, and writes the new
  * administrators' keys to each bucket that gets no further backup. */
 void backup_history_follow_owners(struct client_session *session, const struct owned_vm *vm,
-                                  const Tccp__VmBackups *before, const struct owner_draft *draft);
+                                  const Tccp__VmBackups *before, const struct owner_draft *draft,
+                                  bool replaces_key);
 
 /* Call it before a VM that has a plan gets a new destination or login. It fails if a former
  * administrator may know that login, and warns of backups that the coordinator will forget. */

@@ -29,19 +29,13 @@ static void edit_apply(const struct owner_edit *edit, struct owner_draft *draft)
 static enum exit_code draft_send(const struct owner_job *job, const struct owner_draft *draft,
                                  struct owner_outcome outcome)
 {
-    const struct owner_table *before = &draft->base->table;
-
     if (!owner_draft_is_change(draft)) {
         return EXIT_DONE;
     }
     CLIENT_TRY(
         owner_draft_send(job->session, draft,
                          phrase_of("%s%s", outcome.is_disk ? "the disk " : "", outcome.name).text));
-    for (unsigned i = 0; i < before->count; i++) {
-        outcome.has_lost_admin |=
-            before->owners[i].role == OWNER_ADMIN &&
-            owner_table_find(&draft->table, &before->owners[i].key_id).role != OWNER_ADMIN;
-    }
+    outcome.has_lost_admin = owner_table_has_admin_not_in(&draft->base->table, &draft->table);
     if (job->on_changed) {
         job->on_changed(job->argument, &outcome);
     }
@@ -101,7 +95,7 @@ enum exit_code owners_change_disk(const struct owner_job *job, struct view id,
 /* --- VMs --- */
 
 static enum exit_code vm_draft_send(const struct owner_job *job, const struct owned_vm *vm,
-                                    const struct owner_draft *draft)
+                                    const struct owner_draft *draft, bool replaces_key)
 {
     OWN(admin_response) Tccp__AdminResponse *backups = NULL;
 
@@ -111,7 +105,7 @@ static enum exit_code vm_draft_send(const struct owner_job *job, const struct ow
     CLIENT_TRY(draft_send(job, draft,
                           (struct owner_outcome){false, vm->name, digest_view(&vm->id), false}));
     if (backups) {
-        backup_history_follow_owners(job->session, vm, backups->vm_backups, draft);
+        backup_history_follow_owners(job->session, vm, backups->vm_backups, draft, replaces_key);
     }
     return EXIT_DONE;
 }
@@ -170,7 +164,7 @@ enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_
          i++) {
         CLIENT_TRY(attached_disk_change(job, vm, vm->status->second_disks[i], draft));
     }
-    CLIENT_TRY(vm_draft_send(job, vm, draft));
+    CLIENT_TRY(vm_draft_send(job, vm, draft, false));
     return owner_draft_is_change(draft) ? node_await(job->session, vm, draft) : EXIT_DONE;
 }
 
@@ -216,7 +210,7 @@ static enum exit_code vm_sweep(const struct owner_job *job, const Tccp__VmStatus
     CLIENT_TRY(vm_owner_open_by_id(job->session, &subject.vm, &vm));
     draft = owner_draft_of_vm(&vm);
     edit_apply(edit, &draft);
-    return vm_draft_send(job, &vm, &draft);
+    return vm_draft_send(job, &vm, &draft, edit->successor.size > 0);
 }
 
 static enum exit_code disk_sweep(const struct owner_job *job, const Tccp__LastingDisk *listed,

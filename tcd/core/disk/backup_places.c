@@ -275,17 +275,6 @@ enum refusal_code backup_places_begin(struct registry *registry, struct vm *vm,
 
 /* --- changes of owners and keys --- */
 
-static bool has_admin_not_in(const struct owner_table *one, const struct owner_table *other)
-{
-    for (unsigned i = 0; i < one->count; i++) {
-        if (one->owners[i].role == OWNER_ADMIN &&
-            owner_table_find(other, &one->owners[i].key_id).role != OWNER_ADMIN) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void places_expose(struct vm *vm, const struct digest *actor)
 {
     struct vm_backups *backups = &vm->backups;
@@ -306,7 +295,7 @@ void backup_places_note_owners(const struct registry *registry, struct vm *vm,
                                const struct owner_table *before, const struct digest *actor)
 {
     const struct owner_table after = disk_owner_table(&vm->disk);
-    const bool has_lost = has_admin_not_in(before, &after);
+    const bool has_lost = owner_table_has_admin_not_in(before, &after);
     struct vm_backups *backups = &vm->backups;
 
     /* Every administrator can open the sealed destination, and so may have kept its login. */
@@ -320,7 +309,7 @@ void backup_places_note_owners(const struct registry *registry, struct vm *vm,
         places_expose(vm, actor);
     }
     /* The manifest of that backup has an envelope for each administrator. */
-    if ((has_lost || has_admin_not_in(&after, before)) &&
+    if ((has_lost || owner_table_has_admin_not_in(&after, before)) &&
         (backups->kept_count > 0 || backups->attempt.time_s != 0)) {
         backups->requested++;
     }

@@ -13,6 +13,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
 	tests/unit/tcd/core/test_disk_backups \
 	tests/unit/tcd/core/test_vm_backups \
+	tests/unit/tcd/core/test_backup_places \
 	tests/unit/tcd/core/test_in_place \
 	tests/unit/tcd/core/test_thin_backups \
 	tests/unit/tcd/core/test_disk_heirs \
@@ -58,6 +59,7 @@ TESTS += $(UNIT_CORE)
 tests_unit_tcd_core_test_clocks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_thin_backups_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_backup_places_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vm_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_in_place_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_backups_LDADD = $(LINK_CORE_TEST)
