@@ -179,8 +179,8 @@ static enum exit_code launch_run(const struct cli *cli, struct client_session *s
     }
     CLI_TRY(request->is_repeat ? repeat_prepare(cli, session, &launch, &is_repaired) : EXIT_DONE);
     if (is_repaired) {
-        note(cli, "the launch of %s is finished", launch.record.name);
-        return EXIT_DONE;
+        note(cli, "%s had been launched, and now has all its settings", launch.record.name);
+        return launched_show(cli, &launch);
     }
     CLI_TRY(launch_perform(session, &launch));
     CLI_TRY(launch_finish(cli, session, &launch));
