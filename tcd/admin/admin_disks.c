@@ -4,8 +4,10 @@
 #include "lib/protocol/disk/disk_message.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/owner_lists.h"
+#include "tcd/reconcile/disk/backup_jobs.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/disk/transfer_jobs.h"
 #include "tcd/reconcile/vm/guest_control.h"
@@ -301,6 +303,16 @@ void admin_disk_fill(struct disk_survey *survey, const struct vm *vm, Tccp__VmSt
 
         item->copied_size += copy.copied_size;
         item->copy_size += copy.size;
+    }
+    item->in_place_snapshot = protobuf_string(vm->in_place.snapshot);
+    item->in_place_detail = protobuf_string(vm->in_place.failure);
+    if (in_place_is_under_way(vm)) {
+        const struct backup_progress progress = backup_jobs_progress(reconciler->backups, vm);
+
+        item->in_place_backup_s = vm->in_place.time_s;
+        item->in_place_detail = protobuf_string(progress.waits_for);
+        item->copied_size += progress.uploaded_size;
+        item->copy_size += progress.size;
     }
 }
 

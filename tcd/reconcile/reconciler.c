@@ -193,6 +193,7 @@ static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
     is_busy |= guest_control_reconcile_owners(reconciler->guests, &vm->disk);
     due_ms = health_checks_reconcile(reconciler->health, vm);
     due_ms = min_u64(due_ms, backup_jobs_reconcile(reconciler->backups, vm));
+    due_ms = min_u64(due_ms, backup_jobs_expire_replaced(reconciler->backups, vm));
     is_busy |= vm_search_reconcile(reconciler->search, vm);
     found_labels_reconcile(reconciler->labels, vm);
     for (unsigned i = 0; i < vm->disk_count; i++) {

@@ -172,6 +172,13 @@ bool vm_disk_remark(const Tccp__VmStatus *vm, struct phrase *ret_remark)
 {
     const struct listed_disk disk = listed_disk_remarked(vm);
 
+    if (vm->in_place_backup_s != 0) {
+        *ret_remark = phrase_of(
+            "a backup is being restored into its disks%s%s%s%s", vm->copy_size ? ": " : "",
+            vm->copy_size ? disk_copying_show(vm->copied_size, vm->copy_size).text : "",
+            *vm->in_place_detail ? "; " : "", vm->in_place_detail);
+        return true;
+    }
     /* The whole list has no room for what each one waits for. */
     if (!*disk.condition && vm->disk_lasts && !vm->disk && state_is(&disk, WIRE_VM_LOST)) {
         *ret_remark = phrase_of("%s%s`tccpctl vm get` shows the next steps", vm->detail,

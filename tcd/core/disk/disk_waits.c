@@ -4,6 +4,7 @@
 #include "lib/base/format.h"
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_moves.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rollback_marks.h"
@@ -126,6 +127,11 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
     if (recovery_doubts(registry, vm)) {
         return say("the coordinator was recovered, and waits for all nodes to say where it is, or "
                    "for the leases of absent nodes and the VM's --after time to run out");
+    }
+    if (in_place_is_under_way(vm)) {
+        return say("`vm start %s` starts it once the backup is restored; `vm backup cancel-restore "
+                   "%s` returns to the disks that it had",
+                   vm->name.text, vm->name.text);
     }
     if (vm->disk.found.closed && disk_spare_is_in_reach(registry, vm)) {
         return of_moved_disk(vm);

@@ -10,6 +10,7 @@
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -234,6 +235,13 @@ enum refusal_code in_place_end(struct registry *registry, const struct command *
         } else if (!snapshot_to_restore(disk)) {
             snapshot_remove(registry, disk, replaced_of(disk));
         }
+    }
+    if (*failure) {
+        char detail[CORE_DETAIL_LENGTH_MAX + 1];
+
+        (void)snprintf(detail, sizeof detail, "no backup was restored: %.*s",
+                       (int)sizeof detail - 32, failure);
+        vm_explain(vm, detail);
     }
     in_place_close(vm, failure);
     vm_note_aside(registry, vm);

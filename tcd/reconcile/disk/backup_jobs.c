@@ -6,6 +6,7 @@
 #include "tcd/core/disk/backup_checks.h"
 #include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/backup_retention.h"
+#include "tcd/core/disk/in_place.h"
 #include "tcd/core/disk/vm_backups.h"
 
 #include <stdlib.h>
@@ -43,7 +44,7 @@ struct backup_jobs *backup_jobs_new(struct reconcile_context *context, struct ke
     return jobs;
 }
 
-/* `detail` is that of a failure. */
+/* `detail` is that of a failure, or NULL for a command that is not about a backup. */
 static void command_propose(struct backup_jobs *jobs, const struct vm *vm, struct command *command,
                             const char *detail)
 {
@@ -53,7 +54,9 @@ static void command_propose(struct backup_jobs *jobs, const struct vm *vm, struc
     if (!job) {
         job = job_pursue(jobs->context, &vm->disk, JOB_BACKUP, (struct job_attempt){0});
     }
-    node_text_copy(detail, command->backup.detail, sizeof command->backup.detail);
+    if (detail) {
+        node_text_copy(detail, command->backup.detail, sizeof command->backup.detail);
+    }
     /* A migration copies the snapshots, so they stay until it is over. */
     if (vm->state != VM_MIGRATING && job_proposal_is_due(jobs->context, job)) {
         context_propose(jobs->context, vm, NULL, command);
@@ -231,6 +234,23 @@ static void attempt_drive(struct backup_jobs *jobs, const struct vm *vm)
     command_propose(jobs, vm, &command, job->detail);
 }
 
+static void in_place_drive(struct backup_jobs *jobs, const struct vm *vm)
+{
+    struct command command = {.kind = COMMAND_IN_PLACE_ENDED,
+                              .in_place.number = vm->in_place.number};
+    const struct job *job =
+        in_place_may_write(vm) ? steps_drive(jobs, vm, vm->in_place.number, STEP(RESTORE)) : NULL;
+    const char *failure = job && job->outcome == JOB_FAILED ? job->detail : in_place_failure(vm);
+
+    if (failure) {
+        node_text_copy(*failure ? failure : "its node gave no reason", command.in_place.failure,
+                       sizeof command.in_place.failure);
+    }
+    if (job || failure) {
+        command_propose(jobs, vm, &command, NULL);
+    }
+}
+
 static void removal_drive(struct backup_jobs *jobs, const struct vm *vm, uint64_t time_s)
 {
     struct command command = {.kind = COMMAND_VM_BACKUP_REMOVED, .backup.time_s = time_s};
@@ -270,6 +290,11 @@ static uint64_t work_drive(struct backup_jobs *jobs, const struct vm *vm, struct
 
     if (vm->backups.attempt.time_s != 0) {
         attempt_drive(jobs, vm);
+        return now_ms + AGAIN_MS;
+    }
+    /* No files are removed meanwhile, so it does not matter if the backup expires. */
+    if (in_place_is_under_way(vm)) {
+        in_place_drive(jobs, vm);
         return now_ms + AGAIN_MS;
     }
     expired = removal_choose(jobs, vm, due_s <= now.date_s);
@@ -321,6 +346,22 @@ uint64_t backup_jobs_reconcile(struct backup_jobs *jobs, const struct vm *vm)
     return due_ms;
 }
 
+uint64_t backup_jobs_expire_replaced(struct backup_jobs *jobs, const struct vm *vm)
+{
+    const uint64_t expiry_s = in_place_next_expiry_s(vm);
+    uint64_t now_s;
+
+    if (expiry_s == UINT64_MAX) {
+        return AGENDA_NEVER;
+    }
+    now_s = consensus_now(jobs->context->consensus).steady_s;
+    if (now_s < expiry_s) {
+        return jobs->context->now_ms + 1000 * min_u64(expiry_s - now_s, SLEEP_MAX_S);
+    }
+    command_propose(jobs, vm, &(struct command){.kind = COMMAND_SNAPSHOTS_EXPIRED}, NULL);
+    return jobs->context->now_ms + AGAIN_MS;
+}
+
 /* --- reports --- */
 
 void backup_jobs_reported(struct reconcile_context *context, const struct vm *vm, struct job *job,
@@ -358,11 +399,14 @@ void backup_jobs_reported(struct reconcile_context *context, const struct vm *vm
 struct backup_progress backup_jobs_progress(const struct backup_jobs *jobs, const struct vm *vm)
 {
     const struct job *job = job_find(jobs->context, &vm->disk, JOB_BACKUP);
+    const uint64_t number =
+        in_place_is_under_way(vm) ? vm->in_place.number : vm->backups.attempt.time_s;
 
     if (!vm_backups_node(context_registry(jobs->context), vm)) {
-        return (struct backup_progress){0, "no trusted node reaches the VM's disks"};
+        return (struct backup_progress){.waits_for = "no trusted node reaches the VM's disks"};
     }
-    return job && job->attempt.number == vm->backups.attempt.time_s
-               ? (struct backup_progress){job->copy.progress.copied_size, job->detail}
-               : (struct backup_progress){0, ""};
+    return job && job->attempt.number == number
+               ? (struct backup_progress){job->copy.progress.copied_size, job->detail,
+                                          job->copy.progress.size}
+               : (struct backup_progress){.waits_for = ""};
 }

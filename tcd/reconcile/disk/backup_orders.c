@@ -35,6 +35,7 @@ static void order_draft_free(struct order_draft *draft)
     backup_destination_free(&draft->destination);
     image_store_wipe(&draft->image_store);
     bytes_free(&draft->manifest);
+    message_cleanup(&draft->order.restored);
     for (size_t i = 0; i < ARRAY_SIZE(draft->origins); i++) {
         disk_origin_free(&draft->origins[i]);
     }
@@ -81,14 +82,21 @@ enum status backup_orders_open_place(const struct store_logins *logins, const st
                         hex_short(digest_view(&place->id)).text);
 }
 
-/* Only an expired backup can be in an earlier place. */
+/* Only a backup that is removed or restored can be in an earlier place. */
 static struct backup_place place_of(const struct backup_step *step)
 {
     const struct vm_backups *backups = &step->vm->backups;
+    const bool restores = step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE;
+    const uint64_t time_s = restores ? step->vm->in_place.time_s : step->time_s;
 
+    for (unsigned i = 0; restores && i < backups->kept_count; i++) {
+        if (backups->kept[i].time_s == time_s) {
+            return backup_place_get(step->vm, backups->kept[i].place);
+        }
+    }
     for (unsigned i = 0; i < backups->expired_count; i++) {
-        if (backups->expired[i].time_s == step->time_s &&
-            step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_REMOVE) {
+        if (backups->expired[i].time_s == time_s &&
+            (restores || step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_REMOVE)) {
             return backup_place_get(step->vm, backups->expired[i].place);
         }
     }
@@ -351,6 +359,11 @@ enum status backup_orders_build(const struct reconcile_context *context,
     } else if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_FINISH) {
         TRY(manifest_make(context_registry(context), step, &draft));
         TRY(step->is_authenticated ? chain_describe(step, &draft) : STATUS_OK);
+    } else if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE) {
+        draft.order.storage = protobuf_string(step->vm->disk.storage);
+        draft.order.restored = (Tccp__VmBackupChain *)protobuf_unpack(
+            &tccp__vm_backup_chain__descriptor, bytes_view(&step->vm->in_place.chain),
+            BACKUP_CHAIN_SIZE_MAX);
     }
     return protobuf_pack(&draft.order.base, BACKUP_ORDER_SIZE_MAX, ret_order);
 }

@@ -317,6 +317,7 @@ struct storage_report disk_commands_read_backup_report(const Tccp__VmBackupRepor
                                             .number = message->time_s,
                                             .step = message->step,
                                             .progress.copied_size = message->uploaded_size,
+                                            .progress.size = message->size,
                                             .detail = message->is_done ? "" : message->detail},
                                     .lacks_base = message->lacks_base,
                                     .damaged_s = message->damaged_s,
