@@ -1,7 +1,7 @@
 /*
  * A thin snapshot, from which a backup reads: the disk's own files, and one sparse side file with
- * the blocks that have been overwritten since the cut (docs/internals/disk-engine.md, "Thin
- * snapshots"). The writer and the readers are different processes of one host, and take no locks.
+ * the blocks that have been overwritten since the cut (ADR 204). The writer and the readers are
+ * different processes of one host, and take no locks.
  *
  * Invariants:
  * - The writer copies a block, then marks it, and only then changes it. A reader reads the disk,

@@ -343,6 +343,8 @@ static enum exit_code disk_unpack(const struct backup_chain *chain, const struct
             archive_unpack(download, id, chain->manifests[count]->time_s, disks[count]->archive));
     }
     meter_end(&download->meter);
+    bytes_free(&download->buffers[0]);
+    bytes_free(&download->buffers[1]);
     return EXIT_DONE;
 }
 

@@ -203,7 +203,9 @@ void disk_commands_order(struct reconcile_context *context, const struct disk *d
         command.is_thin = snapshot_wanted(disk)->is_thin;
     } else if (job->kind == JOB_COLLECT) {
         command.snapshots = &disk->snapshots;
-        command.seconds.at[0].order = disk_order_for_collection(disk);
+        if (disk->is_data) {
+            command.seconds.at[0].order = disk_order_for_collection(disk);
+        }
     }
     (void)send_command(context, node, &command);
 }
