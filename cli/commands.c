@@ -117,22 +117,22 @@ extern const struct cli_command ete_commands[], perimeter_commands[], policy_com
     cluster_commands[], node_commands[], host_commands[], site_commands[], user_commands[],
     audit_commands[], network_commands[], quota_commands[], image_commands[],
     image_store_commands[], vm_commands[], vm_apply_commands[], vm_policy_commands[],
-    vm_owner_commands[], vm_label_commands[], vm_disk_commands[], vm_snapshot_commands[],
-    vm_backup_commands[], vm_schedule_commands[], vm_incremental_commands[], vm_tpm_commands[],
-    vm_health_commands[], vm_profile_commands[], vm_console_commands[], vm_screenshot_commands[],
-    vm_stats_commands[], vm_inventory_commands[], token_commands[], upgrade_commands[],
-    join_commands[];
+    vm_owner_commands[], vm_rekey_commands[], vm_label_commands[], vm_disk_commands[],
+    vm_snapshot_commands[], vm_backup_commands[], vm_schedule_commands[], vm_incremental_commands[],
+    vm_tpm_commands[], vm_health_commands[], vm_profile_commands[], vm_console_commands[],
+    vm_screenshot_commands[], vm_stats_commands[], vm_inventory_commands[], token_commands[],
+    upgrade_commands[], join_commands[];
 
 static const struct cli_command *const tables[] = {
-    ete_commands,         perimeter_commands,    policy_commands,         cluster_commands,
-    node_commands,        host_commands,         site_commands,           user_commands,
-    audit_commands,       network_commands,      quota_commands,          image_commands,
-    image_store_commands, vm_commands,           vm_apply_commands,       vm_policy_commands,
-    vm_owner_commands,    vm_label_commands,     vm_disk_commands,        vm_snapshot_commands,
-    vm_backup_commands,   vm_schedule_commands,  vm_incremental_commands, vm_tpm_commands,
-    vm_health_commands,   vm_profile_commands,   vm_console_commands,     vm_screenshot_commands,
-    vm_stats_commands,    vm_inventory_commands, token_commands,          upgrade_commands,
-    join_commands,        lone_commands,
+    ete_commands,           perimeter_commands, policy_commands,       cluster_commands,
+    node_commands,          host_commands,      site_commands,         user_commands,
+    audit_commands,         network_commands,   quota_commands,        image_commands,
+    image_store_commands,   vm_commands,        vm_apply_commands,     vm_policy_commands,
+    vm_owner_commands,      vm_rekey_commands,  vm_label_commands,     vm_disk_commands,
+    vm_snapshot_commands,   vm_backup_commands, vm_schedule_commands,  vm_incremental_commands,
+    vm_tpm_commands,        vm_health_commands, vm_profile_commands,   vm_console_commands,
+    vm_screenshot_commands, vm_stats_commands,  vm_inventory_commands, token_commands,
+    upgrade_commands,       join_commands,      lone_commands,
 };
 
 const struct cli_command *command_at(size_t index)

@@ -24,6 +24,7 @@ cli_libcli_a_SOURCES = \
 	%D%/backup/incremental.c \
 	%D%/backup/schedule.c %D%/backup/schedule.h \
 	%D%/backup/vm_backup.c \
+	%D%/backup/vm_rekey.c %D%/backup/vm_rekey.h \
 	%D%/cluster/backup_expiry.c %D%/cluster/backup_expiry.h \
 	%D%/cluster/acknowledge.c \
 	%D%/cluster/cluster.c \

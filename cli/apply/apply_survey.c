@@ -3,6 +3,7 @@
 #include "cli/apply/apply_owners.h"
 #include "cli/apply/apply_schedule.h"
 
+#include "lib/client/backup/rekey.h"
 #include "lib/client/base/files.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/vm/owned_labels.h"
@@ -44,7 +45,8 @@ enum apply_power apply_power_of(const Tccp__VmStatus *vm, const struct launch_po
     return APPLY_HELD;
 }
 
-/* Otherwise an administrator who forgets --owner would launch a second VM. */
+/* Otherwise an administrator who forgets --owner would launch a second VM, and so would a first
+ * owner whose VM a colleague has rekeyed. */
 static enum exit_code shared_vm_refuse(const struct cli *cli, struct client_session *session,
                                        const struct vm_file *file)
 {
@@ -55,14 +57,12 @@ static enum exit_code shared_vm_refuse(const struct cli *cli, struct client_sess
         is_listed |= view_equal(public_key_spki(file->owners[i].key),
                                 private_key_spki(session_identity(session)->key));
     }
-    if (!is_listed) {
-        return EXIT_DONE;
-    }
-    CLI_TRY(vms_ask_about(session, file->name, false, &response));
+    CLI_TRY(vms_ask_about(session, file->name, true, &response));
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
-        if (strcmp(vm->name, file->name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED)) {
+        if (strcmp(vm->name, file->name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
+            (is_listed || vm->origin.len > 0)) {
             return name_scope_report_other(&cli->client, "VM", file->name, vm_listed_owner(vm));
         }
     }
@@ -91,6 +91,10 @@ static enum exit_code own_vm_open(const struct cli *cli, struct client_session *
             return report(cli, EXIT_FAILED, "use another name for a new VM",
                           "%s has the VM format of the first release, which cannot be compared",
                           name);
+        }
+        if (vm->rekey_phase != REKEY_NONE) {
+            return report(cli, EXIT_FAILED, "continue it with `tccpctl vm rekey`, or add --cancel",
+                          "the rekey of %s is unfinished", name);
         }
         owned->response = TAKE(response);
         status = owned_vm_take(session, vm, owned, &refusal);
@@ -146,6 +150,8 @@ static void difference_add(struct apply_survey *survey, const struct vm_field *f
 static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_refusal)
 {
     const struct owned_vm *vm = &survey->vm;
+    const struct vm_origin origin = owned_vm_origin(vm);
+    const struct digest user_data = sha256(survey->wanted.boot.user_data);
     struct vm_spec actual, *wanted = &survey->wanted;
     OWN(wiped_bytes) struct bytes boot_data = {0};
 
@@ -163,12 +169,16 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
     if (wanted->boot.host_name.size == 0) {
         actual.boot.host_name = wanted->boot.host_name;
     }
+    /* This user data has run before a rekey, and must not run again. */
+    if (actual.boot.user_data.size == 0 && digest_equal(&user_data, &origin.user_data)) {
+        wanted->boot.user_data = actual.boot.user_data;
+    }
     /* The second key is only how the owners began. */
-    if (survey->file->has_owners || vm->status->owner_table.len > 0) {
+    if (survey->file->has_owners || vm->status->owner_table.len > 0 || vm->status->origin.len > 0) {
         actual.second_key = wanted->second_key;
     }
     survey->difference.power = apply_power_of(vm->status, &actual.settings.policy);
-    if (!digest_equal(&survey->file->source.image.image, &vm->request.image)) {
+    if (!digest_equal(&survey->file->source.image.image, &origin.image)) {
         survey->difference.fixed_key = "image";
     }
     for (const struct vm_field *field = vm_fields; field->key; field++) {

@@ -154,7 +154,7 @@ const struct cli_command user_commands[] = {
      "wherever that is an administrator, and gets its user name, quota and reserved networks. The "
      "old key is then no user's any more.\n"
      "VMs keep running, and keep their names, addresses, vTPMs and token subjects. They also keep "
-     "their own keys, so if the old key was stolen, use `vm copy` too.\n"
+     "their own keys, so if the old key was stolen, use `vm rekey` too.\n"
      "If the command is interrupted, run it again.\n"
      "Example:\n"
      "  tccpctl user replace-key alice-2027.key",

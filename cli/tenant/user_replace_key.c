@@ -104,5 +104,7 @@ enum exit_code user_replace_key(struct cli *cli)
     note(cli, "Keep the old public key: images and backups that it has signed need --signed-by. "
               "Colleagues need the new one for --owner.");
     owner_report_warn(&report);
+    /* This session belongs to the old key, and the new one may not be enrolled yet. */
+    CLI_TRY(owner_report_offer(&report, NULL));
     return owner_report_show(&report);
 }

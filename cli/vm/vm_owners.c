@@ -1,6 +1,7 @@
 /* `vm owner`: who may administer, start or see a VM. */
 #include "cli/vm/vm_owners.h"
 
+#include "cli/backup/vm_rekey.h"
 #include "cli/common/output.h"
 
 #include "lib/client/base/files.h"
@@ -18,6 +19,7 @@ enum { KEY_ID_LENGTH_MIN = 16 };
 void owner_report_free(struct owner_report *report)
 {
     value_free(report->changed);
+    value_free(report->exposed);
 }
 
 static void on_changed(void *argument, const struct owner_outcome *outcome)
@@ -31,6 +33,12 @@ static void on_changed(void *argument, const struct owner_outcome *outcome)
     value_set_hex(row, "id", outcome->id);
     value_add(report->changed, row);
     report->has_lost_admin |= outcome->has_lost_admin;
+    if (outcome->has_lost_admin && !outcome->is_disk) {
+        row = value_object();
+        value_set_string(row, "name", outcome->name);
+        value_set_hex(row, "id", outcome->id);
+        value_add(report->exposed, row);
+    }
     if (outcome->name) {
         note(report->cli, "changed the owners of %s%s", outcome->is_disk ? "the disk " : "",
              outcome->name);
@@ -42,6 +50,7 @@ static void on_changed(void *argument, const struct owner_outcome *outcome)
 struct owner_job owner_report_job(struct owner_report *report, struct client_session *session)
 {
     report->changed = value_list();
+    report->exposed = value_list();
     return (struct owner_job){session, report->cli->assume_yes, on_changed, report};
 }
 
@@ -51,9 +60,20 @@ void owner_report_warn(const struct owner_report *report)
         client_alert(&report->cli->client, "former-administrator",
                      "a former administrator still knows the keys of these VMs and disks, and who "
                      "gets their files can read even what is written later, in snapshots and "
-                     "backups too; `tccpctl vm copy` moves a VM to a new key. SSH keys are "
+                     "backups too; `tccpctl vm rekey` gives a VM new keys. SSH keys are "
                      "separate: see `tccpctl vm policy set --help`.");
     }
+}
+
+enum exit_code owner_report_offer(const struct owner_report *report, struct client_session *session)
+{
+    for (size_t i = 0; i < value_count(report->exposed); i++) {
+        const struct value *vm = value_at(report->exposed, i);
+
+        CLI_TRY(vm_rekey_offer(report->cli, session, value_string_at(vm, "name"),
+                               value_string_at(vm, "id")));
+    }
+    return EXIT_DONE;
 }
 
 enum exit_code owner_report_show(struct owner_report *report)
@@ -184,10 +204,14 @@ static enum exit_code change_run(const struct cli *cli, struct client_session *s
 {
     OWN(owner_report) struct owner_report report = {.cli = cli};
     const struct owner_job job = owner_report_job(&report, session);
+    const struct digest caller = session_caller(session);
+    const bool stays_admin = owner_table_find(&draft->table, &caller).role == OWNER_ADMIN;
     const enum exit_code exit_code = owners_change_vm(&job, vm, draft);
 
     owner_report_warn(&report);
-    return exit_code ?: owner_report_show(&report);
+    CLI_TRY(exit_code);
+    CLI_TRY(owner_report_offer(&report, stays_admin ? session : NULL));
+    return owner_report_show(&report);
 }
 
 /* The new owner needs the operator's admission, and cannot find the VM by its name alone. */
@@ -300,7 +324,7 @@ static enum exit_code remove_everywhere(const struct cli *cli)
     OWN(owner_report) struct owner_report report = {.cli = cli};
     enum exit_code exit_code;
     struct owner_job job;
-    struct digest key_id;
+    struct digest key_id, caller;
 
     if (cli->client.owner) {
         return report_usage(cli, "--all and --owner exclude each other");
@@ -310,7 +334,10 @@ static enum exit_code remove_everywhere(const struct cli *cli)
     job = owner_report_job(&report, session);
     exit_code = owners_sweep(&job, &key_id, (struct view){0});
     owner_report_warn(&report);
-    return exit_code ?: owner_report_show(&report);
+    CLI_TRY(exit_code);
+    caller = session_caller(session);
+    CLI_TRY(owner_report_offer(&report, digest_equal(&key_id, &caller) ? NULL : session));
+    return owner_report_show(&report);
 }
 
 static enum exit_code detached_disks_warn(const struct cli *cli, struct client_session *session,
@@ -418,7 +445,7 @@ const struct cli_command vm_owner_commands[] = {
      "KEY is a public key file or a key id. For one VM it can also be an owner's user name. The "
      "VM's attached data disks get the same owners, and the key's open consoles end.\n"
      "A former administrator still knows the VM's key. Together with its files, that opens even "
-     "later writes, snapshots and backups. `vm copy` moves the data to a VM with a new key. SSH "
+     "later writes, snapshots and backups. The command therefore offers `vm rekey`. SSH "
      "keys inside the guest are changed with `vm policy set`.\n"
      "Examples:\n"
      "  tccpctl vm owner remove web bob\n"

@@ -10,6 +10,7 @@
 struct owner_report {
     const struct cli *cli;
     struct value *changed;
+    struct value *exposed; /* the VMs among them that have lost an administrator */
     bool has_lost_admin;
 };
 void owner_report_free(struct owner_report *report);
@@ -20,6 +21,10 @@ struct owner_job owner_report_job(struct owner_report *report, struct client_ses
 /* Says what a former administrator can still do, if there is one. It is due after a failure too. */
 void owner_report_warn(const struct owner_report *report);
 /* Prints the report, which JSON and YAML show under the keys `changed` and `objects`. */
+/* Offers a rekey of each VM that has lost an administrator. `session` is as for vm_rekey_offer().
+ */
+enum exit_code owner_report_offer(const struct owner_report *report,
+                                  struct client_session *session);
 enum exit_code owner_report_show(struct owner_report *report);
 
 #endif

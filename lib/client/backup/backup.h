@@ -35,6 +35,7 @@ struct export_request {
     const char *const *left_out;       /* names of data disks */
     size_t left_out_count;
     bool must_be_complete; /* Fails rather than skip another data disk, or a kernel profile. */
+    bool is_rekey;         /* The key is encrypted to the caller, who lists the losses. */
     /* If the backup is for a copy: */
     bool is_copy, copy_is_ephemeral;
     bool copy_sets[VM_FIELD_COUNT_MAX]; /* the rows of vm_fields that it does not need */

@@ -131,7 +131,8 @@ static enum exit_code directory_write(struct backup_export *backup, struct expor
         request->perimeter_id ? *request->perimeter_id : session_trust(backup->session)->root.id;
     const struct digest image =
         image_manifest_digest(bytes_view(&backup->vm.request.manifest_bytes));
-    OWN(image_work) struct image_work work = {.key_file = request->key_file};
+    OWN(image_work)
+    struct image_work work = {.key_file = request->key_file, .wraps_key = request->is_rekey};
 
     work.manifest = backup->vm.request.manifest;
     work.manifest.second_disk_count = 0;
@@ -145,7 +146,9 @@ static enum exit_code directory_write(struct backup_export *backup, struct expor
     CLIENT_TRY(
         image_work_sign(client, &work, session_identity(backup->session)->key, &perimeter_id));
     work.description.time_s = copies->at[0].taken_at_s;
-    losses_warn(backup);
+    if (!request->is_rekey) {
+        losses_warn(backup);
+    }
     return backup_finish(client, &backup->vm, &backup->spec, &work, ret_result);
 }
 

@@ -15,8 +15,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static enum exit_code name_check(struct client_session *session, const char *name)
+static enum exit_code name_check(const struct launch_job *launch)
 {
+    struct client_session *session = launch->session;
+    const char *name = launch->spec.settings.name;
+    const struct view predecessor = digest_view(&launch->request->predecessor);
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const struct digest customer = session_caller(session);
     struct refusal refusal;
@@ -25,6 +28,10 @@ static enum exit_code name_check(struct client_session *session, const char *nam
     for (size_t i = 0; i < response->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = response->vms->vms[i];
 
+        if (view_equal(protobuf_view(vm->vm), predecessor) ||
+            view_equal(protobuf_view(vm->rekey_peer), predecessor)) {
+            continue;
+        }
         /* An operator sees everybody's. */
         if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
             view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
@@ -103,7 +110,7 @@ static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
         CLIENT_TRY(launch_record_retire(launch, launch->record_path));
     }
     /* The name comes first, so that nobody waits for an upload in vain. */
-    CLIENT_TRY(name_check(launch->session, launch->spec.settings.name));
+    CLIENT_TRY(name_check(launch));
     if (!is_dry_run && *launch->former_record_path) {
         CLIENT_TRY(launch_record_retire(launch, launch->former_record_path));
     }
@@ -231,5 +238,5 @@ enum exit_code launch_foresee(struct client_session *session, struct launch_job 
     CLIENT_TRY(launch_job_resolve(launch));
     CLIENT_TRY(launch_compat_check(launch));
     CLIENT_TRY(launch_hosts_verify(launch));
-    return name_check(session, launch->spec.settings.name);
+    return name_check(launch);
 }

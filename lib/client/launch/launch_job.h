@@ -54,6 +54,10 @@ struct vm_launch_request {
     uint64_t later_disk_size; /* bytes */
     bool needs_local_disk;    /* One of those disks is local. */
 
+    /* For the successor of a rekey: the VM that it replaces, and the generation of its export. */
+    struct digest predecessor;
+    uint64_t exported_generation;
+
     /* For an image that another identity has signed (image_trust.h). */
     const char *signed_by;
 };

@@ -197,6 +197,10 @@ enum exit_code launch_message_make(const struct launch_job *launch, struct launc
     message->body.stays_stopped = launch->request->stays_stopped;
     message->body.local_disk = launch->request->needs_local_disk;
     message->body.later_disk_size = launch->request->later_disk_size;
+    if (!digest_is_zero(&launch->request->predecessor)) {
+        message->body.predecessor = protobuf_data(digest_view(&launch->request->predecessor));
+        message->body.exported_generation = launch->request->exported_generation;
+    }
     message->body.second_disks = message->list;
     status = launch->spec.disk_count > 0 ? disks_make(launch, message, &refusal) : STATUS_OK;
     return client_check_either(launch->client, "create the keys of the data disks", status,

@@ -2,6 +2,7 @@
 
 #include "lib/base/text.h"
 #include "lib/client/vm/unfinished_launch.h"
+#include "lib/protocol/vm/rekey.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -151,8 +152,12 @@ static unsigned rank_of(const Tccp__VmStatus *vm, const struct name_scope *scope
 {
     const unsigned is_deleted = vm_is_in(vm, WIRE_VM_DELETED);
     const unsigned is_foreign = !name_scope_prefers(scope, vm_listed_owner(vm));
+    const unsigned rank =
+        scope->reach == REACH_ALL ? 2 * is_deleted + is_foreign : 2 * is_foreign + is_deleted;
 
-    return scope->reach == REACH_ALL ? 2 * is_deleted + is_foreign : 2 * is_foreign + is_deleted;
+    /* Of the two VMs of a rekey, the name means the one that has the addresses. */
+    return 2 * rank +
+           (vm->rekey_phase == REKEY_NEW_WAITING || vm->rekey_phase == REKEY_OLD_REPLACED);
 }
 
 /* Of the deleted VMs that a customer had under one name, the name means the last. */

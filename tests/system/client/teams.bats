@@ -191,7 +191,7 @@ loses_coordinator() {
     eventually 30 tc1 -- grep -q X follow.log
 
     run -0 customer vm owner remove --all bob.key.pub
-    [[ $output == *"the disk logs"* && $output == *"still knows the keys"*"vm copy"* ]]
+    [[ $output == *"the disk logs"* && $output == *"still knows the keys"*"vm rekey"* ]]
     run ! wait $follower
     run -4 shared bob vm get web
     run -4 shared bob vm disk remove logs --yes
