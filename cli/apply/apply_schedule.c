@@ -5,23 +5,11 @@
 
 enum { DAY_S = 86400 };
 
-static struct backup_plan plan_overlay(struct backup_plan plan,
-                                       const struct schedule_change *change)
+static struct phrase plan_show(const Tccp__VmBackupPlan *message)
 {
-    const uint32_t former_s = plan.interval_s;
+    const struct backup_plan plan = backup_plan_of_message(message);
 
-    plan.keep = change->keep ?: plan.keep;
-    plan.full_every = change->full_every ?: plan.full_every;
-    if (change->interval_s != 0 || change->turns_off) {
-        plan.interval_s = change->interval_s;
-    } else if (change->has_time_of_day && former_s == 0) {
-        plan.interval_s = DAY_S;
-    }
-    if (plan.interval_s != 0 && (change->has_time_of_day || plan.interval_s != former_s)) {
-        plan.offset_s = (uint32_t)((change->has_time_of_day ? change->time_of_day_s : now_s()) %
-                                   plan.interval_s);
-    }
-    return plan;
+    return vm_extras_show_plan(&plan);
 }
 
 static bool is_same_bucket(const struct owned_vm *vm, const Tccp__VmBackupPlan *plan,
@@ -43,8 +31,7 @@ enum exit_code apply_schedule_compare(struct client_session *session, struct app
     const struct vm_file *file = survey->file;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmBackups none = TCCP__VM_BACKUPS__INIT, *status = &none;
-    struct backup_plan plan = {.keep = BACKUP_KEEP_DEFAULT,
-                               .full_every = BACKUP_FULL_EVERY_DEFAULT};
+    Tccp__VmBackupPlan plan = TCCP__VM_BACKUP_PLAN__INIT;
     struct phrase before = {"none"}, after;
     struct schedule_change *change = &survey->schedule;
 
@@ -56,8 +43,8 @@ enum exit_code apply_schedule_compare(struct client_session *session, struct app
         status = response->vm_backups;
     }
     if (status->plan) {
-        plan = backup_plan_of_message(status->plan);
-        before = vm_extras_show_plan(&plan);
+        plan = *status->plan;
+        before = plan_show(&plan);
     }
     *change = file->schedule;
     if (change->bucket && is_same_bucket(&survey->vm, status->plan, &file->destination)) {
@@ -65,8 +52,12 @@ enum exit_code apply_schedule_compare(struct client_session *session, struct app
     }
     change->to_image_store &=
         !status->plan || status->plan->destination.len > 0 || status->needs_destination;
-    plan = plan_overlay(plan, change);
-    after = vm_extras_show_plan(&plan);
+    /* Setting the same time again would move a weekly backup to today's day of the week. */
+    if (plan.interval_s > DAY_S && plan.interval_s == (change->interval_s ?: plan.interval_s)) {
+        change->has_time_of_day &= plan.offset_s % DAY_S != change->time_of_day_s;
+    }
+    CLI_TRY(backup_plan_change(session_context(session), change, &plan));
+    after = plan_show(&plan);
     if (change->bucket) {
         after =
             phrase_of("%s --to %s, with the file's login", after.text, file->destination.store.url);
@@ -84,6 +75,8 @@ enum exit_code apply_schedule_compare(struct client_session *session, struct app
 enum exit_code apply_schedule_announce(const struct cli *cli, struct client_session *session,
                                        const struct apply_survey *survey)
 {
+    struct schedule_change change = survey->schedule;
+
     if (survey->lacks_destination) {
         client_alert(&cli->client, "backups-stopped",
                      "the backups of %s have stopped, because an administrator was removed: name "
@@ -94,13 +87,25 @@ enum exit_code apply_schedule_announce(const struct cli *cli, struct client_sess
         return EXIT_DONE;
     }
     note(cli, "the backups of %s: %s", survey->file->name, survey->schedule_text.text);
-    return session_require_level(session, "apply the files", VM_EXTRAS_LEVEL,
-                                 "scheduled backups need",
-                                 "ask the operator to upgrade the coordinator");
+    change.is_dry_run = true;
+    return survey->vm.status ? backup_schedule_set(session, &survey->vm, &change)
+                             : session_require_level(session, "apply the files", VM_EXTRAS_LEVEL,
+                                                     "scheduled backups need",
+                                                     "ask the operator to upgrade the coordinator");
 }
 
-enum exit_code apply_schedule_set(UNUSED const struct cli *cli, struct client_session *session,
+static enum exit_code deletion_confirm(const void *cli)
+{
+    return confirm(cli, "Change the schedule, and delete them now");
+}
+
+enum exit_code apply_schedule_set(const struct cli *cli, struct client_session *session,
                                   const struct apply_survey *survey)
 {
-    return backup_schedule_set(session, &survey->vm, &survey->schedule);
+    struct schedule_change change = survey->schedule;
+
+    /* Pipelines always pass --yes, so only a person can skip the day that a deletion waits. */
+    change.confirm = can_ask(cli) ? deletion_confirm : NULL;
+    change.argument = cli;
+    return backup_schedule_set(session, &survey->vm, &change);
 }

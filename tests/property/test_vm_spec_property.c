@@ -109,7 +109,7 @@ static void field_draw(const struct vm_field *field, struct vm_spec *spec)
                                                    .offset_s = draw(3600),
                                                    .keep = 1 + draw(20),
                                                    .full_every = 1 + draw(20),
-                                                   .keep_periods = {0}};
+                                                   .keep_periods = {draw(3), draw(3), draw(3)}};
         spec->schedule.has_bucket = true;
         break;
     }

@@ -116,7 +116,7 @@ static uint32_t period_of(const struct schedule_change *change, enum backup_peri
     return change->has_periods[period] ? change->keep_periods[period] : former;
 }
 
-static enum exit_code times_apply(const struct client_context *client,
+enum exit_code backup_plan_change(const struct client_context *client,
                                   const struct schedule_change *change, Tccp__VmBackupPlan *plan)
 {
     const uint32_t former_s = plan->interval_s;
@@ -248,7 +248,7 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
     if (former->plan) {
         plan = *former->plan;
     }
-    CLIENT_TRY(times_apply(client, change, &plan));
+    CLIENT_TRY(backup_plan_change(client, change, &plan));
     CLIENT_TRY(periods_check(session, &plan));
     request.vm = protobuf_data(digest_view(&vm->id));
     request.plan = &plan;

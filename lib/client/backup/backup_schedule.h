@@ -43,6 +43,9 @@ struct schedule_change {
     const void *argument;
     bool is_dry_run; /* Only those backups are named. */
 };
+/* Applies the times and the retention to a plan, and sends nothing. */
+enum exit_code backup_plan_change(const struct client_context *client,
+                                  const struct schedule_change *change, Tccp__VmBackupPlan *plan);
 enum exit_code backup_schedule_set(struct client_session *session, const struct owned_vm *vm,
                                    const struct schedule_change *change);
 /* The coordinator forgets the plan and the list of backups, or only an earlier place if one is

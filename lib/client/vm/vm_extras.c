@@ -160,6 +160,10 @@ static enum exit_code schedule_apply(struct client_session *session, const struc
                                                : "the bucket needs a new login");
         return EXIT_DONE;
     }
+    for (unsigned i = 0; i < BACKUP_PERIOD_COUNT; i++) {
+        change.keep_periods[i] = plan->keep_periods[i];
+        change.has_periods[i] = true;
+    }
     return backup_schedule_set(session, vm, &change);
 }
 
