@@ -1,5 +1,6 @@
 /* The nodes' agents. Each has the real disk service and the real transfers, and routes the leader's
  * messages to them as nodeagent/vm/vms.c does. */
+#include "lib/base/capability.h"
 #include "lib/base/message.h"
 #include "lib/daemon/worker.h"
 #include "nodeagent/migration/disk_transfers.h"
@@ -67,6 +68,8 @@ static void inventory_send_with(void *argument, ProtobufCBinaryData *labels, siz
     inventory.lists_copies = true;
     inventory.labels = labels;
     inventory.n_labels = label_count;
+    /* The last node plays a release that does not authenticate backups. */
+    host.capabilities |= agent->node < NODE_COUNT - 1 ? CAPABILITY_BACKUP_CHECKS : 0;
     inventory.host = &host;
     uplink_send_message(&agent->uplink, MESSAGE(VM_INVENTORY), &inventory.base, MESSAGE_SIZE_MAX);
 }

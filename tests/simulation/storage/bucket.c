@@ -1,5 +1,7 @@
-/* The image store, and tccp-fetch, which uploads exports and backups to it. An object is the stamp
- * of the files that were uploaded. */
+/* The image store, tccp-fetch, which uploads exports and backups to it, and the packer of backups.
+ * An object is the stamp of the files that were uploaded. */
+#include "lib/base/descriptor.h"
+#include "nodeagent/image/disk_packer.h"
 #include "nodeagent/image/fetch_call.h"
 #include "nodeagent/image/image_source.h"
 #include "tcd/reconcile/image/store_logins.h"
@@ -13,6 +15,8 @@ struct object {
     struct object *next;
     char name[2 * sizeof(struct object_path)];
     struct stamp stamp;
+    uint64_t size, lost_ms; /* The latter is 0 while the object is there. */
+    bool is_part;
 };
 
 static struct bucket {
@@ -40,29 +44,64 @@ const struct stamp *bucket_find(const char *name)
     return NULL;
 }
 
-static void object_put(const char *name, struct stamp stamp)
+void bucket_lose_parts(void)
 {
-    struct object *object = scheduler_allocate(sizeof *object);
+    for (struct object *object = bucket.objects; object; object = object->next) {
+        if (object->is_part && object->lost_ms == 0 && chance(50)) {
+            trace("the bucket loses %s", object->name);
+            object->lost_ms = now_ms();
+        }
+    }
+}
 
-    *object = (struct object){.next = bucket.objects, .stamp = stamp};
-    (void)snprintf(object->name, sizeof object->name, "%s", name);
-    bucket.objects = object;
+static bool is_within(const struct object *object, const char *name)
+{
+    const size_t length = strlen(name);
+
+    return strncmp(object->name, name, length) == 0 &&
+           (object->name[length] == '\0' || object->name[length] == '/');
+}
+
+bool bucket_had_lost(const char *directory, uint64_t before_ms)
+{
+    for (const struct object *object = bucket.objects; object; object = object->next) {
+        if (is_within(object, directory) && object->lost_ms != 0 && object->lost_ms < before_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t size_of(const char *name)
+{
+    uint64_t size = 0;
+
+    for (const struct object *object = bucket.objects; object; object = object->next) {
+        size += is_within(object, name) && object->lost_ms == 0 ? object->size : 0;
+    }
+    return size;
 }
 
 /* Removes an object, or a directory with all that it holds. */
 static void objects_remove(const char *name)
 {
-    const size_t length = strlen(name);
-
     for (struct object **link = &bucket.objects; *link;) {
-        const char *other = (*link)->name;
-
-        if (strncmp(other, name, length) == 0 && (other[length] == '\0' || other[length] == '/')) {
+        if (is_within(*link, name)) {
             *link = (*link)->next;
         } else {
             link = &(*link)->next;
         }
     }
+}
+
+static struct object *object_put(const char *name, struct stamp stamp, uint64_t size)
+{
+    struct object *object = scheduler_allocate(sizeof *object);
+
+    objects_remove(name);
+    *object = (struct object){.next = bucket.objects, .stamp = stamp, .size = size};
+    (void)snprintf(object->name, sizeof object->name, "%s", name);
+    return bucket.objects = object;
 }
 
 static bool has_mode(const struct fetcher_call *call, const char *mode)
@@ -81,7 +120,7 @@ static enum status snapshot_upload(const struct fetcher_call *call, struct refus
     if (!stamp_read(&files, &stamp)) {
         return refuse(ret_refusal, REFUSAL_DISK_CHANGED, "its files do not belong together");
     }
-    object_put(call->name, stamp);
+    (void)object_put(call->name, stamp, 1);
     result.next_since = result.sequence = stamp_state(stamp, true).sequence;
     return pwrite(call->output_fd, &result, sizeof result, 0) > 0 ? STATUS_OK : STATUS_IO;
 }
@@ -107,7 +146,8 @@ static enum status objects_check(const struct fetcher_call *call, struct refusal
         char path[2 * sizeof(struct object_path)];
 
         (void)snprintf(path, sizeof path, "%s/%s", call->name, expected.name);
-        if (strstr(path, "/manifest") && !bucket_find(path)) {
+        if (expected.is_directory ? size_of(path) != expected.size
+                                  : strstr(path, "/manifest") && !bucket_find(path)) {
             return pwrite(call->output_fd, &result, sizeof result, 0) > 0
                        ? fetch_fail(call, FETCH_OTHER_SIZE, ret_refusal)
                        : STATUS_IO;
@@ -120,6 +160,9 @@ REPLACE(image_source_call);
 enum status replaced_image_source_call(UNUSED const struct download_settings *settings,
                                        const struct fetcher_call *call, struct refusal *ret_refusal)
 {
+    const int file = call->input_count > 0 ? call->input_fds[call->input_count - 1] : -1;
+    struct stamp stamp;
+
     thread_pause(draw_delay());
     if (!call->interest->lasts(call->interest->argument)) {
         return STATUS_CLOSED;
@@ -131,7 +174,9 @@ enum status replaced_image_source_call(UNUSED const struct download_settings *se
         return snapshot_upload(call, ret_refusal);
     }
     if (has_mode(call, "--put")) {
-        object_put(call->name, (struct stamp){0});
+        (void)object_put(call->name, (struct stamp){0}, (uint64_t)lseek(file, 0, SEEK_END));
+    } else if (has_mode(call, "--parts") && pread(file, &stamp, sizeof stamp, 0) > 0) {
+        object_put(call->name, stamp, 1)->is_part = true;
     } else if (has_mode(call, "--unexport") || has_mode(call, "--remove-backup")) {
         objects_remove(call->name);
     } else if (has_mode(call, "--check")) {
@@ -140,6 +185,28 @@ enum status replaced_image_source_call(UNUSED const struct download_settings *se
         violation("tccp-fetch is run with %s", call->mode);
     }
     return STATUS_OK;
+}
+
+/* The uploader gets the stamp in the place of the parts. */
+REPLACE(disk_packer_run);
+enum status replaced_disk_packer_run(struct disk_packing *packing, struct pack_result *ret_result,
+                                     struct refusal *ret_refusal)
+{
+    OWN(disk_handle) struct disk_handle files = {0};
+    struct stamp stamp;
+
+    TRY(disk_driver(&packing->place)
+            ->open_read_only(&packing->place, packing->number, &files, ret_refusal));
+    if (chance(5) || !stamp_read(&files, &stamp) ||
+        stamp_judge(stamp, &packing->order.state) != REFUSAL_NONE) {
+        tally(TALLY_DAMAGED_DISK);
+        return refuse(ret_refusal, REFUSAL_DISK_CHANGED, "a block is damaged");
+    }
+    *ret_result = (struct pack_result){
+        .next_since = stamp_state(stamp, true).sequence, .stored_size = 1, .part_count = 1};
+    return packing->upload(
+        packing->interest.argument, -1,
+        fd_of_view("stamp", (struct view){(const uint8_t *)&stamp, sizeof stamp}), ret_refusal);
 }
 
 REPLACE(store_logins_of_nodes);

@@ -174,6 +174,26 @@ enum status replaced_key_release_open_ticket(UNUSED const struct key_release *ke
     return STATUS_OK;
 }
 
+REPLACE(key_release_for_backup);
+enum status replaced_key_release_for_backup(UNUSED struct key_release *keys, const struct vm *vm,
+                                            UNUSED const struct node *node,
+                                            struct bytes *ret_sealed,
+                                            UNUSED struct refusal *ret_refusal)
+{
+    static const uint8_t zeroes[DISK_SLOT_COUNT * SHA256_SIZE];
+
+    return bytes_copy((struct view){zeroes, (size_t)vm->backups.attempt.disk_count * SHA256_SIZE},
+                      ret_sealed);
+}
+
+REPLACE(hpke_open);
+enum status replaced_hpke_open(UNUSED const struct private_key *key, UNUSED struct view info,
+                               UNUSED struct view aad, struct view sealed,
+                               struct secret *ret_plaintext)
+{
+    return secret_copy(sealed, ret_plaintext);
+}
+
 /* A hash stands in for each signature, which would take a fifth of the time. */
 static enum status hash_sign(UNUSED const void *key, struct view input, struct bytes *ret_signature)
 {

@@ -9,6 +9,7 @@ enum fault {
     FAULT_FULL_DRIVE,
     FAULT_FAILING_DRIVE,
     FAULT_BUCKET,
+    FAULT_LOST_PART,
     FAULT_DATE,
     FAULT_UNNOTICED_ROLLBACK,
     FAULT_SUSPECTED_ROLLBACK,
@@ -85,6 +86,9 @@ static void strike(enum fault fault, unsigned node)
         break;
     case FAULT_DATE:
         dates_strike();
+        break;
+    case FAULT_LOST_PART:
+        bucket_lose_parts();
         break;
     case FAULT_UNNOTICED_ROLLBACK:
         history_lose(LOSS_UNNOTICED_ROLLBACK);

@@ -25,5 +25,6 @@ tests_simulation_storage_simulate_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=migration_port_expect,--wrap=migration_port_forget,--wrap=disk_stream_connect,--wrap=poll \
 	-Wl,--wrap=key_release_begin,--wrap=key_release_try_ticket,--wrap=key_release_open_ticket \
 	-Wl,--wrap=keyring_signer,--wrap=document_signature_check \
+	-Wl,--wrap=key_release_for_backup,--wrap=hpke_open,--wrap=disk_packer_run \
 	-Wl,--wrap=image_source_call,--wrap=store_logins_of_nodes,--wrap=store_logins_of_customer
 tests_simulation_storage_simulate_LDADD = tests/support/libcorefixture.a tcd/libtcd.a $(LINK_VMS) $(LINK_LEADER_TEST)

@@ -57,6 +57,7 @@ static struct oracle {
         /* While a restore is unfinished, one of these two versions has to exist. */
         uint64_t restored, overwritten;
         uint64_t repeated_snapshot; /* It was being taken in the state that has come back. */
+        uint64_t backup_begun_ms;
     } disks[DISK_COUNT];
     bool has_lost_history, may_reuse_numbers, was_full[DRIVE_COUNT];
 } oracle;
@@ -398,6 +399,23 @@ static void place_check(const struct disk *disk, const char *when)
     }
 }
 
+static void chain_check(const struct vm *vm, const struct made_backup *made)
+{
+    for (unsigned i = vm->backups.kept_count; i-- > 0;) {
+        char path[2 * sizeof(struct object_path)];
+
+        (void)snprintf(path, sizeof path, "%s/%s", made->directory.text,
+                       backup_name_of(vm->backups.kept[i].time_s).text);
+        if (!vm->backups.kept[i].is_authenticated ||
+            bucket_had_lost(path, oracle.disks[made->vm].backup_begun_ms)) {
+            violation("an authenticated backup of VM %u has a bad chain", made->vm);
+        }
+        if (vm->backups.kept[i].is_full) {
+            break;
+        }
+    }
+}
+
 /* The manifest names the state of each disk's latest snapshot, and a restore insists on it. */
 static void backup_check(const struct vm *vm, const struct command *command)
 {
@@ -408,6 +426,9 @@ static void backup_check(const struct vm *vm, const struct command *command)
     *backup =
         (struct made_backup){time_s, disk_number(&vm->id), true, true, backup_orders_directory(vm)};
     backup_exists_check(backup);
+    if (command->backup.is_authenticated) {
+        chain_check(vm, backup);
+    }
     for (unsigned i = 0; i < command->backup.base_count; i++) {
         const struct backup_base *base = &command->backup.bases[i];
         const unsigned disk = disk_number(&base->disk);
@@ -476,6 +497,10 @@ static void job_check(const struct command *command, const struct disk *disk)
         erasure_check(disk, command);
     } else if (kind == COMMAND_DISK_TIDIED) {
         tally(TALLY_COLLECTION);
+    } else if (kind == COMMAND_VM_BACKUP_BEGUN) {
+        oracle.disks[disk_number(&disk->id)].backup_begun_ms = now_ms();
+    } else if (kind == COMMAND_VM_BACKUP_FAILED && command->backup.damaged_s != 0) {
+        tally(TALLY_DAMAGED_CHAIN);
     } else if (kind == COMMAND_VM_BACKUP_MADE) {
         tally(TALLY_BACKUP);
         backup_check(disk->vm, command);

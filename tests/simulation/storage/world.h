@@ -34,6 +34,8 @@ enum { NODE_COUNT = 3, VM_COUNT = 4, DISK_COUNT = 12, POOL = NODE_COUNT, DRIVE_C
     X(MOVE, "moves of detached disks")                                                             \
     X(FAILED_MOVE, "failed moves")                                                                 \
     X(BACKUP, "backups")                                                                           \
+    X(DAMAGED_DISK, "backups of damaged disks")                                                    \
+    X(DAMAGED_CHAIN, "chains that were found damaged")                                             \
     X(LISTING, "listings")                                                                         \
     X(RESCUE, "rescues")                                                                           \
     X(SET_ASIDE, "copies set aside")                                                               \
@@ -197,6 +199,10 @@ const struct found_files *drives_search(size_t *ret_count);
 
 void bucket_begin(void);
 void bucket_set_outage(uint64_t outage_ms);
+/* Loses parts of backups. Only a node's check misses them, and bucket_find() does not. */
+void bucket_lose_parts(void);
+/* Whether this directory had lost a part before that time. */
+bool bucket_had_lost(const char *directory, uint64_t before_ms);
 /* Returns NULL if there is no such object. */
 const struct stamp *bucket_find(const char *name);
 

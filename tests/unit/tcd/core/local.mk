@@ -13,6 +13,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_command \
 	tests/unit/tcd/core/test_disk_backups \
 	tests/unit/tcd/core/test_vm_backups \
+	tests/unit/tcd/core/test_backup_checks \
 	tests/unit/tcd/core/test_backup_places \
 	tests/unit/tcd/core/test_in_place \
 	tests/unit/tcd/core/test_thin_backups \
@@ -61,6 +62,7 @@ tests_unit_tcd_core_test_command_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_thin_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_backup_places_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vm_backups_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_backup_checks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_in_place_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_backups_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_disk_heirs_LDADD = $(LINK_CORE_TEST)

@@ -317,6 +317,25 @@ TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
     expect_nothing_sent(fixture);
 }
 
+TEST(a_backup_gets_keys_only_after_a_commit_and_if_the_ticket_allows_the_node)
+{
+    struct fixture_release *fixture = *state;
+    struct key_release *keys = fixture->leader.reconciler->keys;
+    const struct node *node;
+    struct refusal refusal;
+    struct bytes sealed;
+    struct vm vm;
+
+    launch_with_ticket(fixture, "odd", true);
+    node = fixture_node(&fixture->core, 0);
+    vm = *registry_vm(fixture->core.registry, &fixture->vm->vm);
+    assert_status(key_release_for_backup(keys, &vm, node, &sealed, &refusal), STATUS_REFUSED);
+    assert_non_null(strstr(refusal.detail, "not released"));
+    vm.backups.attempt.keyed_registration = node->registration.id;
+    assert_status(key_release_for_backup(keys, &vm, node, &sealed, &refusal), STATUS_REFUSED);
+    assert_non_null(strstr(refusal.detail, "ticket does not allow"));
+}
+
 TEST(a_node_that_is_not_connected_has_nothing_released_to_it)
 {
     struct fixture_release *fixture = *state;
