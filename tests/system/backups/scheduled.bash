@@ -161,5 +161,5 @@ snapshot_files()
 # snapshot_files_are KINDS: "thin" for thin snapshots, or "data leaves log tree" for copies.
 snapshot_files_are()
 {
-    [ "$(snapshot_files | sed 's/.*[.]//' | sort -u | xargs)" = "$1" ]
+    [ "$(snapshot_files -print | sed 's/.*[.]//' | sort -u | xargs)" = "$1" ]
 }
