@@ -22,15 +22,19 @@ static struct value *entry_value(const struct backup_entry *entry)
     struct value *object = value_object();
 
     value_set_string(object, "backup", backup_name_of(entry->time_s).text);
-    value_set_time(object, "taken_at", entry->time_s);
+    value_set_time(object, "taken_at",
+                   entry->record ? backup_taken_at_s(entry->record) : entry->time_s);
     value_set_string(object, "kind", entry->is_full ? "full" : "increment");
     value_set_number(object, "size", entry->stored_size);
+    schedule_set_reasons(object, entry->record);
     return object;
 }
 
 static const struct column entry_columns[] = {
-    {"BACKUP", "backup", 0},        {"TAKEN", "taken_at", 0}, {"KIND", "kind", 0},
-    {"SIZE", "size", COLUMN_BYTES}, {"STATE", "state", 0},    {NULL, NULL, 0},
+    {"BACKUP", "backup", 0}, {"TAKEN", "taken_at", 0},
+    {"KIND", "kind", 0},     {"SIZE", "size", COLUMN_BYTES},
+    {"STATE", "state", 0},   {"KEPT AS", "kept_as", 0},
+    {NULL, NULL, 0},
 };
 
 /* --- create --- */
@@ -53,8 +57,8 @@ static enum exit_code create_run(struct cli *cli)
         return schedule_show(cli, session, &vm, response->vm_backups);
     }
     made = response->vm_backups->kept[response->vm_backups->n_kept - 1];
-    object = entry_value(
-        &(struct backup_entry){made->time_s, made->stored_size, .is_full = made->is_full});
+    object = entry_value(&(struct backup_entry){made->time_s, made->stored_size,
+                                                .is_full = made->is_full, .record = made});
     return output_object(cli, object, entry_columns);
 }
 
@@ -234,6 +238,9 @@ static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, st
         entry.stored_size += manifest->disks[i]->archive->stored_size;
     }
     row = entry_value(&entry);
+    if (manifest) {
+        value_set_time(row, "taken_at", backup_manifest_taken_at_s(manifest));
+    }
     if (status != STATUS_OK) {
         state = status == STATUS_NOT_FOUND ? "incomplete" : "damaged";
         value_set(row, "kind", value_null());
@@ -267,6 +274,10 @@ static enum exit_code list_run(struct cli *cli)
         client_alert(&cli->client, "backup-overdue",
                      "the next backup is overdue: `tccpctl vm backup schedule %s` says why",
                      vm_argument(cli).text);
+    } else if (command.catalog.vm.status && *command.catalog.vm.status->backup_problem) {
+        client_alert(&cli->client, "backups-need-attention",
+                     "the backups need attention: `tccpctl vm backup schedule %s` says why",
+                     vm_argument(cli).text);
     }
     return output_list(cli, list, entry_columns);
 }
@@ -283,7 +294,7 @@ static struct value *chain_value(const struct catalog_command *command)
         value_add(disks, value_string(manifest->disks[i]->name));
     }
     value_set_string(object, "backup", backup_name_of(manifest->time_s).text);
-    value_set_time(object, "taken_at", manifest->time_s);
+    value_set_time(object, "taken_at", backup_manifest_taken_at_s(manifest));
     value_set_string(object, "name", manifest->name);
     value_set_hex(object, "vm", digest_view(&command->catalog.maker->id));
     value_set(object, "second_disks", disks);
@@ -483,7 +494,10 @@ const struct cli_command vm_incremental_commands[] = {
      "or in the bucket that --from names. That includes deleted VMs.\n"
      "A backup's state is stored, missing, incomplete, damaged, or broken if it continues one that "
      "is not stored. Only `vm backup verify` shows "
-     "that a stored one can be restored. SIZE does not count the VM's image.",
+     "that a stored one can be restored. SIZE does not count the VM's image.\n"
+     "KEPT AS says why a backup stays: last, daily, weekly or monthly by the schedule; last-good, "
+     "because no later one is authenticated and undamaged; base of a kept increment; or dropped by "
+     "a change of the schedule less than a day ago.",
      list_options, list_run},
     {"vm", "backup verify", "NAME|ID [BACKUP]", 1, 2, "check that a backup can be restored",
      "The command downloads the backup, by default the newest, and the earlier ones that it needs. "

@@ -112,6 +112,22 @@ static struct value *count_or_null(uint32_t count)
     return count != 0 ? value_number(count) : value_null();
 }
 
+void schedule_set_reasons(struct value *object, const Tccp__VmBackupEntry *record)
+{
+    /* These are in the order of the bits of enum backup_reason. */
+    static const char *const words[] = {"daily",     "weekly", "monthly", "last",
+                                        "last-good", "base",   "dropped"};
+    struct value *reasons = value_list();
+
+    for (size_t i = 0; record && i < ARRAY_SIZE(words); i++) {
+        if (record->reasons & 1U << i) {
+            value_add(reasons, value_string(words[i]));
+        }
+    }
+    value_set(object, "kept_as", reasons);
+    value_set(object, "deletes_at", time_or_null(record ? record->expires_at_s : 0));
+}
+
 static void retention_set(struct value *object, const Tccp__VmBackups *status)
 {
     const Tccp__VmBackupPlan *plan = status->plan;

@@ -13,6 +13,8 @@ enum exit_code bucket_read(const struct cli *cli, const char *name,
 /* Reads schedule_options. The change may point to `bucket`. */
 enum exit_code schedule_change_read(const struct cli *cli, struct bucket_options *bucket,
                                     struct schedule_change *change);
+/* Says why the backup is kept. The record may be NULL. */
+void schedule_set_reasons(struct value *object, const Tccp__VmBackupEntry *record);
 enum exit_code schedule_show(const struct cli *cli, struct client_session *session,
                              const struct owned_vm *vm, const Tccp__VmBackups *status);
 

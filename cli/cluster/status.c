@@ -290,6 +290,18 @@ static void leader_counts_copy(const Tccp__StatusReply *leader, Tccp__StatusRepl
 }
 
 /* Like `cluster status`, with what the leader knows of members, nodes and policies. */
+/* The coordinator cannot tell a date that has jumped ahead from a time in which it was off. */
+static void date_compare(const struct cli *cli, uint64_t date_s)
+{
+    enum { TOLERANCE_S = 300 };
+
+    if (date_s != 0 && (date_s > now_s() + TOLERANCE_S || now_s() > date_s + TOLERANCE_S)) {
+        client_warn(&cli->client, "dates-differ",
+                    "the coordinator's date is %s, so its clock or this machine's is wrong",
+                    time_show(date_s).text);
+    }
+}
+
 enum exit_code status_run(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -303,6 +315,7 @@ enum exit_code status_run(struct cli *cli)
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(session_ask_status(session, &response));
+    date_compare(cli, response->status->now_s);
     if (option_is_set(cli, "watch")) {
         return status_watch(cli, session);
     }

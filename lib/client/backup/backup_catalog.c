@@ -449,10 +449,10 @@ static enum exit_code recorded_place_add(struct backup_catalog *catalog, uint32_
         const Tccp__VmBackupEntry *kept = status->kept[i];
 
         if (kept->place == number) {
-            CLIENT_TRY(
-                entry_add(catalog, (struct backup_entry){kept->time_s, kept->stored_size,
-                                                         kept->is_full, .is_recorded = true,
-                                                         .place = place_find(catalog, &place)}));
+            CLIENT_TRY(entry_add(
+                catalog, (struct backup_entry){kept->time_s, kept->stored_size, kept->is_full,
+                                               .is_recorded = true, .record = kept,
+                                               .place = place_find(catalog, &place)}));
         }
     }
     return EXIT_DONE;

@@ -49,6 +49,7 @@ struct backup_entry {
     bool is_missing;  /* The destination does not list it. */
     bool is_whole;    /* for the caller to set: it and all that it continues are there */
     size_t place;     /* an index */
+    const Tccp__VmBackupEntry *record; /* NULL unless it is recorded */
 };
 
 /* It begins as zeroes, must not be moved once it is open, and has to be freed in either case. */

@@ -450,8 +450,8 @@ enum exit_code backup_chain_restore(const struct backup_chain *chain,
     }
     CLIENT_TRY(
         image_work_sign(catalog->client, &work, catalog->query->identity, &request->perimeter_id));
-    work.description.time_s = manifest->time_s;
+    work.description.time_s = backup_manifest_taken_at_s(manifest);
     CLIENT_TRY(backup_finish(catalog->client, catalog->maker, &chain->spec, &work, ret_result));
-    ret_result->taken_at_s = manifest->time_s;
+    ret_result->taken_at_s = backup_manifest_taken_at_s(manifest);
     return EXIT_DONE;
 }

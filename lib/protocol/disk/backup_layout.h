@@ -109,4 +109,9 @@ bool restored_chain_is_valid(const Tccp__VmBackupChain *chain);
 /* Whether a node may carry it out. A cancellation needs no more than its VM. */
 bool backup_order_is_valid(const Tccp__VmBackupOrder *order);
 
+static inline uint64_t backup_manifest_taken_at_s(const Tccp__VmBackupManifest *manifest)
+{
+    return min_u64(manifest->date_s ?: manifest->time_s, manifest->time_s);
+}
+
 #endif

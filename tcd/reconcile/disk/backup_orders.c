@@ -305,6 +305,7 @@ static enum status manifest_make(const struct registry *registry, const struct b
     TRY(extras_make(vm, &extras));
     manifest.extras = protobuf_data(bytes_view(&extras));
     manifest.time_s = step->time_s;
+    manifest.date_s = vm->backups.attempt.began.date_s;
     if (vm->backups.base_count > 0) {
         manifest.base_s = vm->backups.kept[vm->backups.kept_count - 1].time_s;
     }

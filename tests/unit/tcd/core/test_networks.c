@@ -230,7 +230,7 @@ TEST(the_address_of_a_copy_that_may_still_run_outlives_its_deletion)
     fixture_restore(&fixture);
     assert_string_equal(address_of(1).text, "10.9.0.2");
     assert_verdict(removal("lan"), "network-in-use");
-    command.tombstones_purged.horizon_s = now_s + 2 * after_s;
+    command.tombstones_purged.horizon_s = command.time_s = now_s + 2 * after_s;
     fixture_must(&fixture, command);
     assert_verdict(removal("lan"), "none");
 }

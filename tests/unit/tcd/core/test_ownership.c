@@ -148,16 +148,16 @@ TEST(a_vm_remembers_who_last_did_what_to_it)
 
 TEST(the_record_of_a_vm_that_somebody_else_deleted_outlasts_its_ticket)
 {
-    struct command later = fixture_command(&fixture, COMMAND_AUDIT_NOTE);
+    struct command later;
 
     run(1, true);
     run(2, true);
     stop_as(FIXTURE_ALICE, 1);
     stop_as(FIXTURE_ALICE, 2);
-    later.time_s = fixture_vm(&fixture, 1)->ticket_expiry_s + registry_time_s(fixture.registry);
-    fixture_must(&fixture, later);
+    later = fixture_vm_command(&fixture, COMMAND_VM_DELETED, 2);
+    later.time_s += fixture_vm(&fixture, 1)->ticket_expiry_s;
     assert_string_equal(ask(FIXTURE_ALICE, COMMAND_VM_DELETED, 1), "none");
-    assert_string_equal(ask(FIXTURE_BOB, COMMAND_VM_DELETED, 2), "none");
+    assert_string_equal(fixture_try_as(&fixture, FIXTURE_BOB, later), "none");
     purge(later.time_s + DELETION_NOTICE_S - 1);
     assert_null(fixture_vm(&fixture, 1));
     assert_non_null(fixture_vm(&fixture, 2));
