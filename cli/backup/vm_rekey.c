@@ -85,13 +85,27 @@ static enum exit_code rekey_confirm(const struct cli *cli, struct rekey *rekey)
     return confirm(cli, "Rekey %s now", rekey->old.name);
 }
 
+/* A person may have taken long to answer, and --owner has served its purpose. */
+static enum exit_code in_new_session(const struct cli *cli, struct rekey *rekey,
+                                     enum exit_code (*work)(struct rekey *rekey))
+{
+    struct cli by_ids = *cli;
+    OWN(client_session) struct client_session *session = NULL;
+    enum exit_code exit_code;
+
+    by_ids.client.owner = NULL;
+    CLI_TRY(cli_session_open(&by_ids, false, &session));
+    rekey->session = session;
+    exit_code = work(rekey);
+    rekey->session = NULL;
+    return exit_code;
+}
+
 static enum exit_code rekey_perform(const struct cli *cli, struct rekey *rekey)
 {
     const struct hex_short id = hex_short(digest_view(&rekey->old.id));
-    enum exit_code exit_code;
+    const enum exit_code exit_code = in_new_session(cli, rekey, rekey_run);
 
-    session_begin_anew(rekey->session);
-    exit_code = rekey_run(rekey);
     if (exit_code != EXIT_DONE) {
         client_alert(&cli->client, "rekey-unfinished",
                      "if `tccpctl vm get %s` shows an unfinished rekey, `tccpctl vm rekey %s` "
@@ -113,6 +127,9 @@ enum exit_code vm_rekey_offer(const struct cli *cli, struct client_session *sess
     struct client_failure refusal;
     struct cli asking = *cli;
 
+    if (session) {
+        session_begin_anew(session);
+    }
     /* To decline is no failure. */
     asking.client.failure = &refusal;
     if (session && can_ask(cli) && rekey_prepare(cli, id, &rekey) == EXIT_DONE &&
@@ -136,9 +153,8 @@ static enum exit_code cancel_run(const struct cli *cli, struct rekey *rekey)
                         "Go back to the old %s? All writes to the new VM, and all changes of "
                         "its owners and settings, are lost. Continue",
                         vm->name));
-        session_begin_anew(rekey->session);
     }
-    CLI_TRY(rekey_cancel(rekey));
+    CLI_TRY(in_new_session(cli, rekey, rekey_cancel));
     note(cli, "%s is the old VM again, with its old keys", vm->name);
     return EXIT_DONE;
 }

@@ -32,7 +32,8 @@ DEFINE_OWN_VALUE(rekey, rekey_free)
 enum exit_code rekey_open(struct rekey *rekey, const char *word);
 /* Reports what would stand against a rekey, before the VM is stopped. */
 enum exit_code rekey_foresee(struct rekey *rekey);
-/* Begins or continues the rekey, and finishes it. */
+/* Begins or continues the rekey, and finishes it. This and the next need a session whose context
+ * names no owner, because the two VMs may have different first owners. */
 enum exit_code rekey_run(struct rekey *rekey);
 /* Deletes the successor, and starts the old VM if it ran before. */
 enum exit_code rekey_cancel(struct rekey *rekey);

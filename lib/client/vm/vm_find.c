@@ -261,7 +261,9 @@ enum exit_code vm_look_up_if_any(struct client_session *session, const char *wor
         if (digest_of_view(protobuf_view((*ret_vm)->vm), &id) == STATUS_OK) {
             unfinished_launch_warn(session_context(session), &id, (*ret_vm)->name);
         }
-        note_second_owner(session, *ret_vm);
+        if (strlen(word) < HEX_SIZE(SHA256_SIZE) - 1) {
+            note_second_owner(session, *ret_vm);
+        }
         return EXIT_DONE;
     }
     if (matches > 0) {
