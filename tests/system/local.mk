@@ -182,7 +182,7 @@ LONG_TESTS += %D%/disks/ceph_full.bats %D%/disks/full_drive.bats
 # Storage that is not mounted, or not marked.
 TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.
-TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats
+TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats %D%/backups/rekey.bats
 # Scheduled incremental backups.
 TESTS += %D%/backups/extras.bats %D%/backups/scheduled.bats
 TESTS += %D%/backups/history.bats

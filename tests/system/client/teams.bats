@@ -298,3 +298,15 @@ loses_coordinator() {
     as next vm start shop --wait
     [ "$(as next vm proof get shop -o json | jq .policy_number)" = 3 ]
 }
+
+@test "without an image store, a rekey leaves the new image beside the old one, without its key" {
+    local before images
+
+    before=$(as next vm get shop -o json | jq -c '[.addresses, .labels, .state]')
+    as next vm rekey shop --yes --grace 1s
+    [ "$(as next vm get shop -o json | jq -c '[.addresses, .labels, .state]')" = "$before" ]
+    images=(shop.rekey-*)
+    [ ${#images[@]} = 1 ]
+    [ -f "${images[0]}/manifest" ]
+    refute compgen -G "${images[0]}/vm.key"
+}
