@@ -26,14 +26,19 @@ static struct value *entry_value(const struct backup_entry *entry)
                    entry->record ? backup_taken_at_s(entry->record) : entry->time_s);
     value_set_string(object, "kind", entry->is_full ? "full" : "increment");
     value_set_number(object, "size", entry->stored_size);
+    value_set_bool(object, "authenticated", entry->record && entry->record->is_authenticated);
     schedule_set_reasons(object, entry->record);
     return object;
 }
 
 static const struct column entry_columns[] = {
-    {"BACKUP", "backup", 0}, {"TAKEN", "taken_at", 0},
-    {"KIND", "kind", 0},     {"SIZE", "size", COLUMN_BYTES},
-    {"STATE", "state", 0},   {"KEPT AS", "kept_as", 0},
+    {"BACKUP", "backup", 0},
+    {"TAKEN", "taken_at", 0},
+    {"KIND", "kind", 0},
+    {"SIZE", "size", COLUMN_BYTES},
+    {"STATE", "state", 0},
+    {"KEPT AS", "kept_as", 0},
+    {"AUTHENTICATED", "authenticated", 0},
     {NULL, NULL, 0},
 };
 
@@ -222,7 +227,7 @@ static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, st
 {
     OWN(message) Tccp__VmBackupManifest *manifest = NULL;
     struct backup_entry entry = catalog->entries[index];
-    const char *state = entry.is_missing ? "missing" : "stored";
+    const char *state = entry.record && entry.record->is_damaged ? "damaged" : "stored";
     struct refusal refusal;
     const enum status status = entry.is_recorded
                                    ? STATUS_OK
@@ -240,6 +245,10 @@ static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, st
     row = entry_value(&entry);
     if (manifest) {
         value_set_time(row, "taken_at", backup_manifest_taken_at_s(manifest));
+        value_set_bool(row, "authenticated", manifest->is_authenticated);
+    }
+    if (entry.is_missing) {
+        state = "missing";
     }
     if (status != STATUS_OK) {
         state = status == STATUS_NOT_FOUND ? "incomplete" : "damaged";

@@ -303,7 +303,7 @@ static enum exit_code backup_look(void *argument, UNUSED const Tccp__VmStatus *l
     }
     if (*ret_is_over &&
         (*status->failure || status->requested < wait->request || status->n_kept == 0)) {
-        return client_fail(client, EXIT_FAILED, "the VM and its earlier backups are not affected",
+        return client_fail(client, EXIT_FAILED, "the earlier backups are not affected",
                            "the backup of %s has failed: %s", wait->vm->name,
                            *status->failure ? status->failure
                                             : "its destination was changed meanwhile");

@@ -318,6 +318,7 @@ static enum status manifest_make(const struct registry *registry, const struct b
     manifest.allow = vm->guest.allow;
     manifest.vcpu_count = vm->vcpu_count;
     manifest.memory_size = vm->memory_size;
+    manifest.is_authenticated = step->is_authenticated;
     manifest.vtpm = vm->guest.traits.vtpm;
     manifest.kernel_profile = message_optional_digest(profile_of(draft));
     for (unsigned i = 0; i < disks.count; i++) {
