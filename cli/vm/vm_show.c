@@ -305,7 +305,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
         remark_prepend(object, "backups need attention");
     }
     if (vm->rekey_phase != 0) {
-        remark_prepend(object, "rekey unfinished: see `tccpctl vm rekey --help`");
+        remark_prepend(object, "rekey unfinished");
     }
     if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
         value_set_string(object, "health", health_verdict_show(vm, now_s()).text);
@@ -514,6 +514,11 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
         value_set_string(object, "next",
                          "it counts as running until its node reports, or until the node's lease "
                          "and the VM's --after time have run out");
+        return;
+    }
+    if (vm->rekey_phase != 0) {
+        value_set_string(object, "next",
+                         vm_hint_to_rekey(hex_short(protobuf_view(vm->vm)).text).text);
         return;
     }
     if (has_next) {

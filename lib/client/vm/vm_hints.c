@@ -38,10 +38,20 @@ static bool disk_prevents_start(const Tccp__VmStatus *vm)
            condition == WIRE_DISK_NODE_GONE;
 }
 
+struct phrase vm_hint_to_rekey(const char *word)
+{
+    return phrase_of("an administrator finishes its rekey with `tccpctl vm rekey %s`, or goes back "
+                     "to the old VM with --cancel",
+                     word);
+}
+
 struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
 {
     if (vm_is_in(vm, WIRE_VM_DELETED)) {
         return no_hint;
+    }
+    if (vm->rekey_phase != 0 && vm_has_ended(vm)) {
+        return vm_hint_to_rekey(word);
     }
     if (vm_is_suspended(vm)) {
         return phrase_of("its health policy has suspended it: `tccpctl vm health %s` tells its "
@@ -195,7 +205,7 @@ struct phrase vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
                          word, word);
     }
     if (refusal->code == REFUSAL_WRONG_STATE) {
-        return hint_of_state(vm, word, asked);
+        return vm->rekey_phase != 0 ? vm_hint_to_rekey(word) : hint_of_state(vm, word, asked);
     }
     if (refusal->code == REFUSAL_NO_PLACEMENT) {
         return hint_of_placement(vm, word, asked, wire_cause_of(refusal));

@@ -23,5 +23,7 @@ struct phrase vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
 enum exit_code vm_ask(struct client_session *session, enum session_kind kind, const char *what,
                       const char *word, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
                       Tccp__AdminResponse **ret_response);
+/* For a VM whose rekey is unfinished. */
+struct phrase vm_hint_to_rekey(const char *word);
 
 #endif
