@@ -89,6 +89,7 @@ enum exit_code user_replace_key(struct cli *cli)
     session_restart_timeout(session);
     old_key = session_caller(session);
     job = owner_report_job(&report, session);
+    job.replaces_key = true;
     exit_code = owners_sweep(&job, &old_key, private_key_spki(key))
                     ?: replacement_ask(cli, session, key, false);
     if (exit_code != EXIT_DONE) {

@@ -4,6 +4,7 @@
 #include "cli/backup/vm_rekey.h"
 #include "cli/common/output.h"
 
+#include "lib/client/backup/backup_history.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/key_file.h"
 #include "lib/client/disk/disk_find.h"
@@ -51,7 +52,8 @@ struct owner_job owner_report_job(struct owner_report *report, struct client_ses
 {
     report->changed = value_list();
     report->exposed = value_list();
-    return (struct owner_job){session, report->cli->assume_yes, on_changed, report};
+    return (struct owner_job){session, report->cli->assume_yes, on_changed, report,
+                              .send_to_vm = backup_history_send_owners};
 }
 
 void owner_report_warn(const struct owner_report *report)

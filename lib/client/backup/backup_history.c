@@ -28,22 +28,6 @@ static bool has_places(struct client_session *session)
 
 /* --- a change of owners --- */
 
-enum exit_code backup_history_ask(struct client_session *session, const struct owned_vm *vm,
-                                  Tccp__AdminResponse **ret_response)
-{
-    Tccp__VmBackupsGet request = TCCP__VM_BACKUPS_GET__INIT;
-    OWN(admin_response) Tccp__AdminResponse *response = NULL;
-    enum exit_code exit_code;
-
-    request.vm = protobuf_data(digest_view(&vm->id));
-    exit_code = session_try(session, SESSION_READ, "ask for the VM's backups",
-                            ADMIN_REQUEST(vm_backups_get, &request), &response);
-    if (exit_code == EXIT_DONE && response->vm_backups->plan) {
-        *ret_response = TAKE(response);
-    }
-    return session_refusal(session) == REFUSAL_NONE ? exit_code : EXIT_DONE;
-}
-
 static enum status keys_write(const struct owned_vm *vm, const Tccp__VmBackups *status,
                               struct view box, const char *directory, struct refusal *ret_refusal)
 {
@@ -126,9 +110,9 @@ static void store_move_report(struct client_session *session, const struct owned
     }
 }
 
-void backup_history_follow_owners(struct client_session *session, const struct owned_vm *vm,
-                                  const Tccp__VmBackups *before, const struct owner_draft *draft,
-                                  bool replaces_key)
+static void owners_follow(struct client_session *session, const struct owned_vm *vm,
+                          const Tccp__VmBackups *before, const struct owner_draft *draft,
+                          bool replaces_key)
 {
     const bool has_lost = owner_table_has_admin_not_in(&draft->shown, &draft->table);
 
@@ -146,6 +130,26 @@ void backup_history_follow_owners(struct client_session *session, const struct o
     } else if (has_lost) {
         store_move_report(session, vm, before, &draft->table, replaces_key);
     }
+}
+
+/* It asks first, because the caller may be among those who leave. A refusal of that question is no
+ * reason to keep an owner. */
+enum exit_code backup_history_send_owners(const struct owner_job *job, const struct owned_vm *vm,
+                                          const struct owner_draft *draft)
+{
+    Tccp__VmBackupsGet request = TCCP__VM_BACKUPS_GET__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code asked;
+
+    request.vm = protobuf_data(digest_view(&vm->id));
+    asked = session_try(job->session, SESSION_READ, "ask for the VM's backups",
+                        ADMIN_REQUEST(vm_backups_get, &request), &response);
+    CLIENT_TRY(session_refusal(job->session) == REFUSAL_NONE ? asked : EXIT_DONE);
+    CLIENT_TRY(owner_draft_send(job->session, draft, vm->name));
+    if (asked == EXIT_DONE && response->vm_backups->plan) {
+        owners_follow(job->session, vm, response->vm_backups, draft, job->replaces_key);
+    }
+    return EXIT_DONE;
 }
 
 /* --- a change of the destination --- */

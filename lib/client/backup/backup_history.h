@@ -3,17 +3,12 @@
 #ifndef TCCP_CLIENT_BACKUP_HISTORY_H
 #define TCCP_CLIENT_BACKUP_HISTORY_H
 
-#include "lib/client/vm/owner_draft.h"
+#include "lib/client/disk/owner_change.h"
 
-/* Asks for the backups before the owners change, because the caller may be among those who leave.
- * It reports no refusal, and *ret_response then stays NULL. */
-enum exit_code backup_history_ask(struct client_session *session, const struct owned_vm *vm,
-                                  Tccp__AdminResponse **ret_response);
-/* Call it after the draft was accepted. It says what becomes of the backups, and writes the new
+/* For `send_to_vm` in an owner_job. It also says what becomes of the backups, and writes the new
  * administrators' keys to each bucket that gets no further backup. */
-void backup_history_follow_owners(struct client_session *session, const struct owned_vm *vm,
-                                  const Tccp__VmBackups *before, const struct owner_draft *draft,
-                                  bool replaces_key);
+enum exit_code backup_history_send_owners(const struct owner_job *job, const struct owned_vm *vm,
+                                          const struct owner_draft *draft);
 
 /* Call it before a VM that has a plan gets a new destination or login. It fails if a former
  * administrator may know that login, and warns of backups that the coordinator will forget. */

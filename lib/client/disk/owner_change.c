@@ -1,6 +1,5 @@
 #include "lib/client/disk/owner_change.h"
 
-#include "lib/client/backup/backup_history.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/disk/disk_key.h"
 #include "lib/client/vm/owner_memory.h"
@@ -26,15 +25,17 @@ static void edit_apply(const struct owner_edit *edit, struct owner_draft *draft)
     }
 }
 
-static enum exit_code draft_send(const struct owner_job *job, const struct owner_draft *draft,
-                                 struct owner_outcome outcome)
+/* `vm` is NULL for a data disk. */
+static enum exit_code draft_send(const struct owner_job *job, const struct owned_vm *vm,
+                                 const struct owner_draft *draft, struct owner_outcome outcome)
 {
+    const struct phrase title = phrase_of("%s%s", outcome.is_disk ? "the disk " : "", outcome.name);
+
     if (!owner_draft_is_change(draft)) {
         return EXIT_DONE;
     }
-    CLIENT_TRY(
-        owner_draft_send(job->session, draft,
-                         phrase_of("%s%s", outcome.is_disk ? "the disk " : "", outcome.name).text));
+    CLIENT_TRY(vm && job->send_to_vm ? job->send_to_vm(job, vm, draft)
+                                     : owner_draft_send(job->session, draft, title.text));
     outcome.has_lost_admin = owner_table_has_admin_not_in(&draft->base->table, &draft->table);
     if (job->on_changed) {
         job->on_changed(job->argument, &outcome);
@@ -59,7 +60,7 @@ static enum exit_code disk_edit(const struct owner_job *job, const Tccp__Lasting
                               disk->owner_number_floor, secret_view(&key.key));
     draft.replaces_memory = key.has_other_owners;
     edit_apply(edit, &draft);
-    return draft_send(job, &draft,
+    return draft_send(job, NULL, &draft,
                       (struct owner_outcome){true, disk->name, protobuf_view(disk->id), false});
 }
 
@@ -93,22 +94,6 @@ enum exit_code owners_change_disk(const struct owner_job *job, struct view id,
 }
 
 /* --- VMs --- */
-
-static enum exit_code vm_draft_send(const struct owner_job *job, const struct owned_vm *vm,
-                                    const struct owner_draft *draft, bool replaces_key)
-{
-    OWN(admin_response) Tccp__AdminResponse *backups = NULL;
-
-    if (owner_draft_is_change(draft)) {
-        CLIENT_TRY(backup_history_ask(job->session, vm, &backups));
-    }
-    CLIENT_TRY(draft_send(job, draft,
-                          (struct owner_outcome){false, vm->name, digest_view(&vm->id), false}));
-    if (backups) {
-        backup_history_follow_owners(job->session, vm, backups->vm_backups, draft, replaces_key);
-    }
-    return EXIT_DONE;
-}
 
 static bool is_confirmed(const Tccp__VmStatus *vm)
 {
@@ -164,7 +149,8 @@ enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_
          i++) {
         CLIENT_TRY(attached_disk_change(job, vm, vm->status->second_disks[i], draft));
     }
-    CLIENT_TRY(vm_draft_send(job, vm, draft, false));
+    CLIENT_TRY(draft_send(job, vm, draft,
+                          (struct owner_outcome){false, vm->name, digest_view(&vm->id), false}));
     return owner_draft_is_change(draft) ? node_await(job->session, vm, draft) : EXIT_DONE;
 }
 
@@ -210,7 +196,8 @@ static enum exit_code vm_sweep(const struct owner_job *job, const Tccp__VmStatus
     CLIENT_TRY(vm_owner_open_by_id(job->session, &subject.vm, &vm));
     draft = owner_draft_of_vm(&vm);
     edit_apply(edit, &draft);
-    return vm_draft_send(job, &vm, &draft, edit->successor.size > 0);
+    return draft_send(job, &vm, &draft,
+                      (struct owner_outcome){false, vm.name, digest_view(&vm.id), false});
 }
 
 static enum exit_code disk_sweep(const struct owner_job *job, const Tccp__LastingDisk *listed,

@@ -23,6 +23,10 @@ struct owner_job {
     bool accepts_other_owners; /* as in struct owned_vm */
     void (*on_changed)(void *argument, const struct owner_outcome *outcome); /* may be NULL */
     void *argument;
+    /* Takes the place of owner_draft_send() for a VM. May be NULL. */
+    enum exit_code (*send_to_vm)(const struct owner_job *job, const struct owned_vm *vm,
+                                 const struct owner_draft *draft);
+    bool replaces_key; /* The caller's new key is going to get the account. */
 };
 
 /* Gives the draft's owners to the VM and its attached disks, and waits for the VM's node. */

@@ -83,7 +83,7 @@ has_stored() {
     refute grep -rlaF "$secret" audit store/objects
 }
 
-@test "the backups leave the directory of a removed administrator, and one command deletes all the others" {
+@test "the backups leave the directory of a removed administrator" {
     by bob2 user enroll --wait
     customer vm backup schedule db --to image-store
     customer vm backup delete db --from "${bucket[@]}" --yes
@@ -95,7 +95,29 @@ has_stored() {
     eventually 60 n1 tc1 -- has_stored bob2 2
     [[ $(listed bob2 last.directory) == "$(key_id bob2)"/backups/*-*/db.* ]]
     by bob2 vm backup verify "$(<vm-id)" "$(<first)"
+}
 
+@test "after a rekey, a later administrator reaches the whole history by its name, and the former one nothing new" {
+    local before from=(--from "store/objects/$(key_id bob2)")
+
+    before=$(listed bob2 last.backup)
+    by bob2 vm stop "$(<vm-id)" --force --wait
+    by bob2 vm rekey "$(<vm-id)" --yes --grace 1s -o json | jq -r .vm >new-id
+    mv new-id vm-id
+    eventually 60 n1 tc1 -- has_stored bob2 3
+    by bob2 vm backup verify db "$(<first)"
+    perimeter_tool user new erin --no-passphrase --out erin.key
+    by bob2 vm owner add db erin.key.pub --role admin
+    eventually 60 n1 tc1 -- has_stored bob2 4
+    perimeter_tool vm backup restore db "$before" "${from[@]}" --identity erin.key --yes --out old
+    perimeter_tool image unseal old --out old-plain --format raw
+    cmp -n 512 old-plain/boot.raw small.raw
+    run -5 perimeter_tool vm backup verify "$(<vm-id)" "${from[@]}" --identity carol.key --yes
+    run -1 perimeter_tool vm backup verify db "${from[@]}" --identity carol.key --yes
+    [[ $output == *'several VMs'* ]]
+}
+
+@test "one command deletes the backups in all directories but another owner's" {
     run -0 by bob2 vm backup delete "$(<vm-id)" --yes
     [[ $output == *"$(key_id carol)"*stays* ]]
     [ -z "$(ls "store/objects/$(key_id bob2)/backups")" ]
