@@ -119,9 +119,11 @@ static enum exit_code repeat_prepare(const struct cli *cli, struct client_sessio
     }
     for (const struct vm_field *field = vm_fields; field->key; field++) {
         if ((field->lost_on & VM_PATH_AGAIN) && !vm_field_is_set(field, &launch->spec)) {
-            client_alert(&cli->client, "setting-not-carried",
-                         "--again repeats only the launch: if %s had %s, set them again",
-                         launch->record.name, field->loss);
+            /* A VM that was never proved has probably never existed. */
+            (launch->record.generation > 0 ? client_alert : client_warn)(
+                &cli->client, "setting-not-carried",
+                "--again repeats only the launch: if %s had %s, set them again",
+                launch->record.name, field->loss);
         }
     }
     return EXIT_DONE;

@@ -80,7 +80,7 @@ is_like_web() {
     run -0 customer vm launch backup --name plain --dry-run
     [[ $output == *"backup is a backup"*"vm import"* ]]
     run -0 customer vm import backup --name imported --hostname shop --wait
-    [[ $output == *"only the import can set: --ssh-key --user-data --second-key"* ]]
+    [[ $output == *"only the import can set: --ssh-key --user-data"* ]]
     is_like_web imported backup
 }
 

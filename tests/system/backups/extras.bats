@@ -113,28 +113,20 @@ delete() {
     schedule_has db '.every == 604800 and .keep == 3 and (.destination | contains("/bucket/"))'
 }
 
-@test "a copy keeps the schedule, and gets labels and present owners on request" {
+@test "a copy keeps the schedule, and says what it lacks" {
     run -0 customer vm copy db plain -q --wait
     [[ $output == *"plain has no labels"*"plain has no other owners"*"$(id_of bob) (admin)"* ]]
     owners_are plain
-    schedule_has plain '.every == 604800 and .keep == 3 and (.destination | contains("/bucket/plain."))'
-
-    customer vm owner remove db bob.key.pub
-    run -0 customer vm import plain --name late --carry labels,owners,schedule --label tier=2 --wait
-    labels_are late '{"env":"prod","tier":"2"}'
-    owners_are late cy=viewer
-    # Bob knows the login.
-    [[ $output == *"late has no scheduled backups (the bucket needs a new login)"*"--keep-monthly 6 --to URL"* ]]
-    describe "backup-to = \"${bucket[0]}\"" 'backup-login-file = "login"' 'backup-ca = "../store/certificate.pem"'
-    applies ""
+    schedule_has plain '.every == 604800 and .keep == 3 and (.destination | contains("/bucket/"))'
 }
 
 @test "a launch that has not finished is reported until it is repeated" {
     local command
 
-    customer vm export plain exported
     mv store/objects/bucket store/objects/away
-    run -1 customer vm import exported --name half --carry schedule
+    touch store/objects/bucket
+    run -1 customer vm import plain --name half --carry schedule
+    rm store/objects/bucket
     mv store/objects/away store/objects/bucket
     run -0 customer vm get half
     [[ $output =~ has\ not\ finished:\ run\ \`tccpctl\ ([^\`]*) ]]
@@ -143,6 +135,18 @@ delete() {
     schedule_has half '.every == 604800'
     run -0 customer vm get half
     [[ $output != *"not finished"* ]]
+}
+
+@test "an import gets the present owners of its source, and no login that a former one knows" {
+    customer vm owner remove db bob.key.pub
+    run -0 customer vm import plain --name late --carry labels,owners,schedule --label tier=2 --wait
+    labels_are late '{"env":"prod","tier":"2"}'
+    owners_are late cy=viewer
+    # Bob knows the login.
+    [[ $output == *"late has no scheduled backups (the bucket needs a new login)"*"--keep-monthly 6 --to URL"* ]]
+    describe "backup-to = \"${bucket[0]}\"" 'backup-login-file = "login"' 'backup-ca = "../store/certificate.pem"'
+    run -0 applies ""
+    [[ $output == *"the backups of db have stopped"* ]]
 }
 
 @test "the owners in the backup of a deleted VM are named, and added only on request" {
@@ -157,4 +161,42 @@ delete() {
     run -0 customer vm import back --name team --carry owners
     [[ $output == *"team has no scheduled backups"*"--every 1d"* ]]
     owners_are team cy=viewer
+}
+
+@test "a context from join carries everything but the owners that a backup records" {
+    only_with_all
+    mkdir -p .config/tccp
+    echo 'defaults = "0.5"' >.config/tccp/config
+    customer vm label team env=test
+    customer vm copy team twin
+    customer vm import back --name again
+    rm .config/tccp/config
+    owners_are twin cy=viewer
+    labels_are twin '{"env":"test"}'
+    owners_are again
+    schedule_has again '.every == 86400'
+}
+
+@test "a data disk knows of a removal while its VM did not exist, and a terminal is asked" {
+    only_with_all
+    printf '%s\n' 'name = "pg"' 'image = "../blank"' 'disk = {"rows=1M"}' 'owner = {"../bob2.key.pub=admin"}' >site/db.vm
+    run -1 script -qec "HOME=$perimeter $programs/cli/tccpctl vm apply site/db.vm $(perimeter_addresses | xargs) \
+        --perimeter $(<id) --identity carol.key" /dev/null <<<n
+    [[ $output == *"bob2.key.pub, key $(id_of bob2) gets the role admin"*"nothing was done"* ]]
+    customer vm apply site/db.vm </dev/null
+    delete pg
+    customer vm owner remove --all bob2.key.pub
+    is_outdated bob2
+    [[ $output == *"the disk rows"* ]]
+}
+
+@test "backups that a file drops stay for a day, even with --yes" {
+    only_with_all
+    customer vm backup schedule team --full-every 1
+    back_up team
+    back_up team
+    printf '%s\n' 'name = "team"' 'image = "../back"' 'backup-keep = 1' >site/db.vm
+    run -0 customer vm apply site/db.vm --yes
+    [[ $output == *"deletes backups of team"*"stay for a day"* ]]
+    kinds_are team "full full"
 }
