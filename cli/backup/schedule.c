@@ -131,7 +131,7 @@ void schedule_set_reasons(struct value *object, const Tccp__VmBackupEntry *recor
 static void retention_set(struct value *object, const Tccp__VmBackups *status)
 {
     const Tccp__VmBackupPlan *plan = status->plan;
-    struct value *dropped = value_list();
+    OWN(value) struct value *dropped = value_list();
     uint64_t deletes_at_s = UINT64_MAX;
 
     for (size_t i = 0; i < status->n_kept; i++) {
@@ -143,7 +143,7 @@ static void retention_set(struct value *object, const Tccp__VmBackups *status)
     value_set(object, "keep_daily", count_or_null(plan ? plan->keep_daily : 0));
     value_set(object, "keep_weekly", count_or_null(plan ? plan->keep_weekly : 0));
     value_set(object, "keep_monthly", count_or_null(plan ? plan->keep_monthly : 0));
-    value_set(object, "to_delete", dropped);
+    value_set(object, "to_delete", value_count(dropped) > 0 ? TAKE(dropped) : value_null());
     value_set(object, "deletes_at", time_or_null(deletes_at_s != UINT64_MAX ? deletes_at_s : 0));
 }
 

@@ -70,6 +70,7 @@ static const struct column columns[] = {
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {"LABELS", "labels", COLUMN_WIDE | COLUMN_ALONE},
     {"BACKED UP", "backed_up_at", COLUMN_ALONE},
+    {"BACKUP PROBLEM", "backup_problem", COLUMN_ALONE},
     {NULL, NULL, 0},
 };
 
@@ -92,6 +93,7 @@ static const struct column summary_columns[] = {
     {"DISK", "disk_text", 0},
     {"DATA DISKS", "second_disks", 0},
     {"BACKED UP", "backed_up_at", 0},
+    {"BACKUP PROBLEM", "backup_problem", 0},
     {"OPTIONS", "options", 0},
     {"LABELS", "labels", 0},
     {"NODE", "node", 0},

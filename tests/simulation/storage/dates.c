@@ -18,6 +18,20 @@ void dates_begin(void)
     dates = (struct dates){0};
 }
 
+/* The owner's own requests too rarely leave a VM that runs with a schedule. */
+static void schedule_add(unsigned number)
+{
+    const struct vm *vm = registry_vm(state(), disk_id(number));
+
+    if (vm && vm->state == VM_RUNNING && !vm_backups_are_planned(vm)) {
+        struct command command =
+            fixture_backup_command(coordinator()->core, COMMAND_VM_BACKUP_SCHEDULED, number);
+
+        command.backup.plan.interval_s = BACKUP_INTERVAL_MIN_S;
+        (void)coordinator_commit(command);
+    }
+}
+
 void dates_strike(void)
 {
     const int64_t offset_s = chance(40) ? 0 : (int64_t)draw(2 * JUMP_MAX_S) - JUMP_MAX_S;
@@ -27,6 +41,7 @@ void dates_strike(void)
     tally(TALLY_DATE);
     dates.was_set = true;
     scheduler_set_date(offset_s, stands_still);
+    schedule_add(draw(VM_COUNT));
 }
 
 static uint64_t last_good_s(const struct vm_backups *backups)
