@@ -652,6 +652,7 @@ static enum exit_code lineage_find(struct backup_catalog *catalog)
 
         if (backup_catalog_try(catalog, catalog->entries[i].time_s, &manifest, &refusal) ==
             STATUS_OK) {
+            ASSERT(manifest);
             catalog->newest_name = phrase_of("%s", manifest->name);
             return lineage_open(catalog, protobuf_view(manifest->predecessors));
         }
