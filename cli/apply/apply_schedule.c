@@ -1,6 +1,6 @@
 #include "cli/apply/apply_schedule.h"
 
-#include "lib/client/vm/vm_extras.h"
+#include "lib/client/backup/vm_extras.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 enum { DAY_S = 86400 };

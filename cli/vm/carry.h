@@ -1,5 +1,5 @@
 /*
- * --carry: which extras (lib/client/vm/vm_extras.h) a VM from a backup gets. Invariants:
+ * --carry: which extras (lib/client/backup/vm_extras.h) a VM from a backup gets. Invariants:
  *
  * - While the backup's VM exists and the caller administers it, its present extras count.
  * - The owners that a backup records may be outdated, and are added only if --carry names them.
@@ -10,8 +10,8 @@
 
 #include "cli/common/cli.h"
 
+#include "lib/client/backup/vm_extras.h"
 #include "lib/client/launch/launch_job.h"
-#include "lib/client/vm/vm_extras.h"
 
 /* It holds what the new VM's specification points into. */
 struct carry {

@@ -22,6 +22,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/rekey.c %D%/backup/rekey.h \
 	%D%/backup/rescue_download.c %D%/backup/rescue_download.h \
 	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \
+	%D%/backup/vm_extras.c %D%/backup/vm_extras.h \
 	%D%/base/background.c %D%/base/background.h \
 	%D%/base/context.c %D%/base/context.h \
 	%D%/base/files.c %D%/base/files.h \
@@ -92,7 +93,6 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/usage_rates.c %D%/vm/usage_rates.h \
 	%D%/vm/vm_change.c %D%/vm/vm_change.h \
 	%D%/vm/vm_disk_text.c %D%/vm/vm_disk_text.h \
-	%D%/vm/vm_extras.c %D%/vm/vm_extras.h \
 	%D%/vm/vm_find.c %D%/vm/vm_find.h \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
 	%D%/vm/vm_health.c %D%/vm/vm_health.h \

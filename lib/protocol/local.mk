@@ -24,7 +24,6 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
 	%D%/disk/backup_layout.c %D%/disk/backup_layout.h \
 	%D%/disk/backup_lineage.c %D%/disk/backup_lineage.h \
-	%D%/disk/backup_plan.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
 	%D%/disk/copy_area.h \
 	%D%/disk/stored_copy.c %D%/disk/stored_copy.h \
@@ -42,6 +41,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/disk_layout.h \
 	%D%/disk/disk_message.c %D%/disk/disk_message.h \
 	%D%/disk/disk_origin.c %D%/disk/disk_origin.h \
+	%D%/types/backup_plan.h \
 	%D%/types/disk_state.h \
 	%D%/registration/evidence_transfer.c %D%/registration/evidence_transfer.h \
 	%D%/registration/volume_keys.c %D%/registration/volume_keys.h \

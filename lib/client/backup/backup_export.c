@@ -1,8 +1,8 @@
 /* Exports a VM through its coordinator and its node (backup.h). */
 #include "lib/client/backup/backup_disk.h"
+#include "lib/client/backup/vm_extras.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_protection.h"
-#include "lib/client/vm/vm_extras.h"
 #include "lib/client/vm/vm_profile.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 

@@ -2,13 +2,13 @@
 
 #include "lib/client/backup/backup.h"
 #include "lib/client/backup/backup_history.h"
+#include "lib/client/backup/vm_extras.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_work.h"
 #include "lib/client/image/store_client.h"
 #include "lib/client/launch/launch.h"
 #include "lib/client/vm/listed_disk.h"
 #include "lib/client/vm/vm_change.h"
-#include "lib/client/vm/vm_extras.h"
 #include "lib/crypto/entropy.h"
 
 #include <dirent.h>

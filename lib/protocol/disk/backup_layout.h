@@ -17,9 +17,9 @@
 #ifndef TCCP_PROTOCOL_BACKUP_LAYOUT_H
 #define TCCP_PROTOCOL_BACKUP_LAYOUT_H
 
-#include "lib/protocol/disk/backup_plan.h"
 #include "lib/protocol/disk/disk_keys.h"
 #include "lib/protocol/image/image_store.h"
+#include "lib/protocol/types/backup_plan.h"
 #include "lib/protocol/types/protocol_text.h"
 
 #include "proto/vm_backup.pb-c.h"

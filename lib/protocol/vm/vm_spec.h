@@ -9,7 +9,7 @@
 #ifndef TCCP_PROTOCOL_VM_SPEC_H
 #define TCCP_PROTOCOL_VM_SPEC_H
 
-#include "lib/protocol/disk/backup_plan.h"
+#include "lib/protocol/types/backup_plan.h"
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/policy_change.h"
 #include "lib/protocol/vm/vm_labels.h"

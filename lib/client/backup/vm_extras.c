@@ -1,4 +1,4 @@
-#include "lib/client/vm/vm_extras.h"
+#include "lib/client/backup/vm_extras.h"
 
 #include "lib/base/time_text.h"
 #include "lib/client/backup/backup_schedule.h"
