@@ -65,9 +65,12 @@ static enum status packer_start(const struct disk_packing *packing, struct packe
                                "the node cannot run " PACK_PROGRAM ": %s", strerror(error));
 }
 
-static enum status result_await(const struct packer *packer, const struct image_interest *interest,
+static enum status result_await(const struct packer *packer, const struct disk_packing *packing,
                                 struct pack_result *ret_result, struct refusal *ret_refusal)
 {
+    const struct image_interest *interest = &packing->interest;
+    int disk[DISK_BACKUP_FD_COUNT];
+
     while (poll(&(struct pollfd){packer->control, POLLIN, 0}, 1, INTEREST_POLL_MS) <= 0) {
         if (!interest->lasts(interest->argument)) {
             return STATUS_CLOSED;
@@ -77,8 +80,14 @@ static enum status result_await(const struct packer *packer, const struct image_
         return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE,
                       PACK_PROGRAM " has ended on the node without a result");
     }
+    if (ret_result->status == STATUS_OK) {
+        return STATUS_OK;
+    }
+    /* A thin snapshot may have ended meanwhile, and the storage then says why. */
+    TRY(disk_open_for_backup(&packing->place, packing->number, disk, ret_refusal));
+    fd_close_all(disk, ARRAY_SIZE(disk));
     if (ret_result->status != STATUS_REFUSED) {
-        return ret_result->status == STATUS_OK ? STATUS_OK : STATUS_IO;
+        return STATUS_IO;
     }
     return refuse(ret_refusal,
                   ret_result->refusal.code == REFUSAL_DISK_OLDER ||
@@ -92,8 +101,7 @@ enum status disk_packer_run(struct disk_packing *packing, struct pack_result *re
                             struct refusal *ret_refusal)
 {
     OWN(packer) struct packer packer = {.control = -1, .parts = -1, .memory = -1};
-    enum status status = packer_start(packing, &packer, ret_refusal);
-    int disk[DISK_BACKUP_FD_COUNT];
+    const enum status status = packer_start(packing, &packer, ret_refusal);
 
     secret_wipe(packing->order.key, sizeof packing->order.key);
     TRY(status);
@@ -101,11 +109,5 @@ enum status disk_packer_run(struct disk_packing *packing, struct pack_result *re
         TRY(packing->upload(packing->interest.argument, fd_take(&packer.parts),
                             fd_take(&packer.memory), ret_refusal));
     }
-    status = result_await(&packer, &packing->interest, ret_result, ret_refusal);
-    /* A thin snapshot may have ended meanwhile, and the storage then says why. */
-    if (status == STATUS_IO || status == STATUS_REFUSED) {
-        TRY(disk_open_for_backup(&packing->place, packing->number, disk, ret_refusal));
-        fd_close_all(disk, ARRAY_SIZE(disk));
-    }
-    return status;
+    return result_await(&packer, packing, ret_result, ret_refusal);
 }

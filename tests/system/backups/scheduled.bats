@@ -151,6 +151,43 @@ vm_is_used_during_the_upload() {
     [ "$(restored_digest web)" = "$(<digest)" ]
 }
 
+# Inverts one byte among those that the guest has written to its data disk, which is the largest.
+data_disk_flip() {
+    python3 -c 'import glob, os
+with open(max(glob.glob("n1/state/disks/*/0.data"), key=lambda path: os.stat(path).st_blocks), "r+b") as file:
+    byte = os.pread(file.fileno(), 1, 40 << 20)[0]
+    os.pwrite(file.fileno(), bytes([byte ^ 255]), 40 << 20)'
+}
+
+listed_are() {
+    shown_is "$(customer vm backup list web -o json | jq -r "map(.$1) | join(\" \")")" "$2"
+}
+
+@test "a damaged disk fails its backup, and the earlier ones stay" {
+    data_disk_flip
+    run -1 customer vm backup create web --full --wait
+    data_disk_flip
+    echo "$output"
+    [[ $output == *'the disk data is damaged on its node'* ]]
+    listed_are state 'stored stored'
+    listed_are authenticated 'true true'
+    [ "$(customer audit list --kind vm-backup-keys-released -o json | jq length)" -gt 0 ]
+}
+
+@test "a part that the destination has lost leads to a full backup, and its chain no longer counts" {
+    local backups
+
+    customer vm backup schedule web --keep 4 --full-every 4
+    [ "$(back_up web)" = full ]
+    [ "$(back_up web)" = increment ]
+    [ "$(back_up web)" = increment ]
+    eventually 30 n1 tc1 -- holds_only_listed web
+    backups=("$(directory_of web)"/2*)
+    rm "$(find "${backups[-2]}" -name '*.0' | head -n 1)"
+    [ "$(back_up web)" = full ]
+    listed_are state 'stored stored stored damaged damaged stored'
+}
+
 # The VM has backups in the bucket, and older ones in the image store.
 deletion_hits_nothing_else() {
     run -1 customer vm backup delete web --from "$(<store/url)/./bucket" "${bucket[@]:1}" --yes

@@ -107,10 +107,13 @@ fetcher_is_killed() {
     upload_ends_after_writes
 }
 
-@test "an upload survives the death of the agent" {
-    local name
+@test "an upload survives the death of the agent, and replaces a part of other content" {
+    local name part
 
     upload_begins
+    part=$(find "$(directory_of web)" -name '*.0' -size +8M | sort | tail -n 1)
+    head -c "$(stat -c %s "$part")" /dev/zero >other
+    cp other "$part"
     name=$(host_of_web)
     pkill -KILL -s "$(process_pid "$name")" -x nodeagent
     eventually 30 "$name" -- perimeter_node_serves "$name"
