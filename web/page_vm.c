@@ -236,13 +236,15 @@ static void backups_write(struct writer *out, const struct web_snapshot *snapsho
             const Tccp__VmBackupEntry *entry = backups->kept[backups->n_kept - 1 - i];
 
             html(out, "\n<tbody><tr><th scope=row>%s<td>%s<td>%s",
-                 time_show_brief(entry->time_s).text, entry->is_full ? "full" : "incremental",
-                 size_show_brief(entry->stored_size).text);
+                 time_show_brief(entry->taken_at_s ?: entry->time_s).text,
+                 entry->is_full ? "full" : "incremental", size_show_brief(entry->stored_size).text);
         }
         html(out, "</table></div>");
     }
     if (*backups->failure) {
         html(out, "<p class=warn>The last attempt failed: <bdi>%s</bdi>", backups->failure);
+    } else if (*backups->problem_detail) {
+        html(out, "<p class=warn>They need attention: <bdi>%s</bdi>", backups->problem_detail);
     }
     if (backups->due_s != 0) {
         html(out, "<p>The next one is due at %s.", time_show_brief(backups->due_s).text);

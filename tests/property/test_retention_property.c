@@ -13,7 +13,10 @@
 #include <string.h>
 #include <time.h>
 
-enum { STEP_COUNT = 700, HOUR_S = 3600, DAY_S = 86400 };
+#define HOUR_S UINT64_C(3600)
+#define DAY_S UINT64_C(86400)
+
+enum { STEP_COUNT = 700 };
 
 #define CHECK(condition)                                                                           \
     do {                                                                                           \

@@ -6,7 +6,8 @@
 #define BACKUP(kind) fixture_backup_command(&fixture, COMMAND_VM_BACKUP_##kind, VM)
 #define REVIEW fixture_vm_command(&fixture, COMMAND_VM_BACKUPS_REVIEWED, VM)
 
-enum { HOUR_S = 3600, DAY_S = 86400 };
+#define HOUR_S UINT64_C(3600)
+#define DAY_S UINT64_C(86400)
 
 static struct moment now;
 
