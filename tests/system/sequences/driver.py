@@ -6,12 +6,13 @@ the wrong content fails the sequence at once.
 import time
 from collections.abc import Iterable, Iterator
 
+from backups import Backups
 from cloud import Cloud, Failure, NotYet, Refused, patiently
 from generator import NODES
 from model import Model, Step
 from owner import WAIT, Owner
 
-SKIPPED = "skipped"  # The step had no effect on the model. Only on_restore returns this, and says why.
+SKIPPED = "skipped"  # The step had no effect on the model. The steps that return this say why.
 
 
 def compare(what: str, found: object, expected: object) -> None:
@@ -25,6 +26,8 @@ class Driver:
         self.model = Model()
         self.owner = Owner(cloud, self.model)
         self.ids = self.owner.ids
+        self.backups = Backups(cloud, self.model, self.ids)
+        self.uploaded: dict[str, str] = {}  # The backup from which each export was restored.
         self.position = ""
         self.has_member = True
         self.forgotten_snapshots: set[tuple[str, str]] = set()
@@ -42,13 +45,15 @@ class Driver:
         self.cloud.log(f"--- {self.position}")
         if patiently(getattr(self, "on_" + step[0]), *step[1:]) != SKIPPED:
             self.model.apply(step)
-        if step[0] in ("write", "restore"):
+        if step[0] in ("write", "restore", "revert"):
             patiently(self.on_start, self.model.vm_of(step[1]))
 
     def read_back(self) -> Iterator[Step]:
-        """Yields steps that read every disk, snapshot and export."""
+        """Yields steps that read every disk, snapshot, export and backup."""
         for vm in self.model.vms():
             yield "start", vm
+            if any(made == vm for made, _ in self.backups.made):
+                yield "history", vm
         if self.model.disks_of(None):
             yield "launch", "reader", NODES[0]
         for name, disk in self.model.disks.items():
@@ -172,14 +177,50 @@ class Driver:
 
     def on_upload(self, vm: str, export: str) -> None:
         """Makes an incremental backup, and restores its chain into a directory like that of an export."""
-        vm_id = self.settle(vm)
-        destination = "image-store"
-        if self.cloud.kind != "closed":
-            url = (self.cloud.directory / "store/url").read_text().strip()
-            destination = f"{url}/bucket --login-file logins/bucket --ca store/certificate.pem"
-        self.cloud.customer(f"vm backup schedule {vm_id} --keep 2 --full-every 3 --to {destination}")
-        self.cloud.customer(f"vm backup create {vm_id} {WAIT}")
+        vm_id = self.prepare_backup(vm)
+        self.uploaded[export] = self.backups.create(vm)
         self.cloud.customer(f"vm backup restore {vm_id} --out {export}")
+
+    def prepare_backup(self, vm: str) -> str:
+        vm_id = self.settle(vm)
+        self.backups.schedule(vm)
+        return vm_id
+
+    def on_revert(self, vm: str, export: str) -> object:
+        """Restores the backup of that upload in place, unless it has expired or a recovery has forgotten it."""
+        vm_id = self.prepare_backup(vm)
+        if self.uploaded[export] not in self.backups.stored(vm):
+            return SKIPPED
+        return self.cloud.customer(f"vm backup restore {vm_id} {self.uploaded[export]} --in-place --yes {WAIT}")
+
+    def on_rekey(self, vm: str) -> None:
+        self.on_start(vm)
+        self.owner.rekey(vm)
+
+    def on_redirect(self, vm: str) -> None:
+        self.backups.buckets[vm] = "bucket" if self.backups.buckets.get(vm) == "other" else "other"
+        self.prepare_backup(vm)
+        self.backups.create(vm)
+
+    def on_damage(self, vm: str) -> None:
+        """Garbles the boot disk of the stopped VM during two backups. Only these kinds have their files in reach."""
+        if self.cloud.kind in ("local", "shared"):
+            self.owner.power_off(self.prepare_backup(vm))
+            self.backups.create_damaged(vm)
+
+    def on_vanish(self, vm: str) -> None:
+        self.prepare_backup(vm)
+        self.backups.lose_part(vm)
+
+    def on_date(self, vm: str, hours: str) -> None:
+        """Closed hosts take their date only from authenticated servers."""
+        if self.cloud.kind != "closed":
+            self.on_start(vm)
+            self.backups.create_at_wrong_date(vm, hours)
+
+    def on_history(self, vm: str) -> None:
+        self.prepare_backup(vm)
+        self.backups.check(vm)
 
     def on_import(self, export: str, vm: str) -> None:
         self.owner.restore_backup(export, vm, vm)
@@ -229,6 +270,7 @@ class Driver:
     def on_recover(self, backup: str) -> None:
         self.forgotten_snapshots |= self.model.snapshots() - self.snapshots_in_backup[backup]
         self.owner.unchecked = set(self.model.disks)
+        self.backups.latest.clear()
         if self.cloud.epoch(backup) != self.cloud.epoch():
             self.owner.stranded = set(self.model.disks)
         self.cloud.hosts("recover", backup)

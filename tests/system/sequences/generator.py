@@ -65,6 +65,12 @@ class Generator:
             "repair": (1, product(vms)),
             "export": (2, product(vms, self.new_name("e"))),
             "upload": (6, product(vms, self.new_name("e"))),
+            "revert": (4, model.uploads.items()),
+            "rekey": (2, product(vms)),
+            "redirect": (2, product(model.uploads)),
+            "damage": (2, product(model.uploads)),
+            "vanish": (2, product(model.uploads)),
+            "date": (2, product(model.uploads, ("2", "6"))),
             "import": (2, product(model.exports, new_vm)),
             "delete": (2, product(vms)),
             "remove": (2, product(detached)),
@@ -96,15 +102,16 @@ class Generator:
         # Without a write, a blank disk or an earlier copy would pass for the right one.
         if verb in ("add", "attach", "import"):
             self.write(arguments[1])
-        elif verb in ("launch", "migrate", "snapshot", "upload"):
+        elif verb in ("launch", "migrate", "snapshot", "upload", "rekey"):
             for disk in self.model.disks_of(arguments[0]):
                 self.write(disk)
 
 
 def generate(seed: int) -> tuple[str, list[Step]]:
-    """Returns the kind of hosts and the steps. Every sequence has a recovery."""
+    """Returns the kind of hosts and the steps. Every sequence has a recovery, and most have an upload."""
     generator = Generator(seed)
     fixed = {0: "launch", generator.pick(range(1, 6)): "backup", CHOICE_COUNT - generator.pick(range(1, 7)): "recover"}
+    fixed.setdefault(1, "upload")
     for number in range(CHOICE_COUNT):
         generator.extend(fixed.get(number))
     return KINDS[seed % len(KINDS)], generator.steps

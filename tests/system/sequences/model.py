@@ -25,9 +25,13 @@ class Model:
         self.disks: dict[str, Disk] = {}  # A boot disk has the name of its VM.
         self.exports: dict[str, dict[str, Blocks]] = {}
         self.roles: dict[str, str] = {}  # The colleague's role on each VM. No failure or recovery changes it.
+        self.past: dict[str, list[dict[str, Blocks]]] = {}  # All that the disks of each VM have held together.
+        self.uploads: dict[str, str] = {}  # The export that each VM's last upload gave, under its present keys.
 
     def apply(self, step: Step) -> None:
         getattr(self, "on_" + step[0], lambda *_: None)(*step[1:])
+        for vm in self.vms():
+            self.past.setdefault(vm, []).append(self.contents(vm))
 
     def vms(self) -> list[str]:
         return [name for name, disk in self.disks.items() if disk.vm == name]
@@ -69,6 +73,8 @@ class Model:
         self.disks[disk].vm = vm
 
     def on_detach(self, disk: str) -> None:
+        # Another disk could take its name, and a restore in place would leave that one alone.
+        self.uploads.pop(self.vm_of(disk), None)
         self.disks[disk].vm = None
 
     def on_share(self, vm: str, role: str) -> None:
@@ -77,13 +83,25 @@ class Model:
     def on_export(self, vm: str, export: str) -> None:
         self.exports[export] = self.contents(vm)
 
-    on_upload = on_export
+    def on_upload(self, vm: str, export: str) -> None:
+        self.on_export(vm, export)
+        self.uploads[vm] = export
+
+    def on_revert(self, vm: str, export: str) -> None:
+        for disk in self.disks_of(vm).values():
+            disk.blocks = self.exports[export].get(disk.serial, disk.blocks)
+
+    def on_rekey(self, vm: str) -> None:
+        self.uploads.pop(vm, None)
+        for disk in self.disks_of(vm).values():
+            disk.snapshots.clear()
 
     def on_import(self, export: str, vm: str) -> None:
         for serial, blocks in self.exports[export].items():
             self.disks[vm if serial == "boot" else f"{vm}.{serial}"] = Disk(serial, vm, blocks)
 
     def on_delete(self, vm: str) -> None:
+        self.uploads.pop(vm, None)
         for disk in self.disks_of(vm).values():
             disk.vm = None
         self.disks[vm].is_deleted = True

@@ -41,6 +41,13 @@ class Owner:
         for disk in self.run(f"vm disk list {name}")[1:]:
             self.ids[f"{vm}.{disk['disk']}"] = disk["disk_id"]
 
+    def rekey(self, vm: str) -> None:
+        self.launches.pop(vm, None)
+        self.ids[vm] = self.run(f"vm rekey {self.ids[vm]} --yes --timeout {PATIENCE_S}s")["vm"]
+        names = {disk.serial: name for name, disk in self.model.disks_of(vm).items()}
+        for disk in self.run(f"vm disk list {self.ids[vm]}")[1:]:
+            self.ids[names[disk["disk"]]] = disk["disk_id"]
+
     def latest_copies(self, disks: Collection[str]) -> list[str]:
         copies = sorted(self.run("vm disk copies"), key=lambda copy: (copy["writer"] or 0, copy["sequence"] or 0))
         latest = {copy["disk_id"]: copy["copy"] for copy in copies}
@@ -78,7 +85,8 @@ class Owner:
             if refusal.code != "not-found" or vm not in self.unchecked:
                 raise
         self.end_unknown_vms(lambda unknown: unknown["vm"] == self.ids[vm])
-        if vm in self.stranded:
+        # The launch of a rekey cannot be repeated, because nobody keeps the key of its image.
+        if vm in self.stranded or vm not in self.launches:
             self.replace(vm)
         else:
             self.run(f"vm launch {self.launches[vm]} --again {WAIT}")

@@ -5,7 +5,7 @@
 load sequences
 
 @test "a seed gives the same sequence everywhere" {
-    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "77295481 82260" ]
+    [ "$("$sequence" --show {1..200} | sed 's/.*run //' | cksum)" = "1312469086 81916" ]
 }
 
 @test "shared disks keep their data through kills" {
@@ -19,6 +19,19 @@ load sequences
     "$sequence" pool 'launch v n1; share v admin; add v d; write d 0 1; backup b; snapshot v s; upload v e; write v 1 2;
         write d 0 3; interrupt migrate v 100 qemu n2; suspend v; kill member; write v 2 4; kill host n1; upload v f;
         drain n2; lose; recover b; write v 3 5; import f w; detach d'
+}
+
+@test "each administrator restores every listed backup after damage, losses, wrong dates and a rekey" {
+    only_with_all
+    "$sequence" local 'launch v n1; add v d; write d 0 1; upload v e; write v 1 2; share v admin; damage v; vanish v;
+        write d 1 3; redirect v; upload v f; write v 2 4; revert v f; date v 6; share v none; rekey v; write v 3 5;
+        share v admin; upload v g'
+}
+
+@test "a recovery that forgets a rekey loses no data" {
+    only_with_all
+    "$sequence" closed 'launch v n1; add v d; write d 0 1; upload v e; share v admin; backup b; rekey v; write v 3 5;
+        write d 1 6; upload v g; lose; recover b'
 }
 
 @test "a VM that the backup lacks gets its own disks back, and a drain overwrites nothing" {
