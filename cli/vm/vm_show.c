@@ -523,7 +523,7 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
                          vm_hint_to_rekey(hex_short(protobuf_view(vm->vm)).text).text);
         return;
     }
-    if (has_next) {
+    if (has_next && vm->in_place_backup_s == 0) {
         value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
     }
     if (!vm->disk_lasts && vm->needs_consent && vm_has_ended(vm)) {

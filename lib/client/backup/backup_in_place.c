@@ -181,7 +181,8 @@ static enum exit_code plan_refresh(struct client_session *session, struct in_pla
 
 struct restore_wait {
     const struct client_context *client;
-    struct phrase snapshot, waits_for;
+    struct phrase snapshot;
+    bool has_noted_wait;
     struct scoped_name word;
 };
 
@@ -200,10 +201,10 @@ static enum exit_code restore_check(void *argument, const Tccp__VmStatus *vm, bo
                            "the restore of %s has failed: %s", vm->name,
                            is_ours ? vm->in_place_detail : "another one has taken its place");
     }
-    if (*vm->in_place_detail && strcmp(vm->in_place_detail, wait->waits_for.text) != 0) {
+    if (*vm->in_place_detail && !wait->has_noted_wait) {
+        wait->has_noted_wait = true;
         client_note(wait->client, "the restore is waiting: %s", vm->in_place_detail);
     }
-    wait->waits_for = phrase_of("%s", vm->in_place_detail);
     return EXIT_DONE;
 }
 

@@ -67,7 +67,7 @@ enum refusal_code in_place_check_command(struct registry *registry, const struct
         [COMMAND_SNAPSHOT_RESTORED] = true,   [COMMAND_RESTORE_CANCELLED] = true,
         [COMMAND_DISK_ACCEPTED] = true,       [COMMAND_DISK_DETACHED] = true,
         [COMMAND_DETACH_REQUESTED] = true,    [COMMAND_DISKS_MOVED_TO_POOL] = true,
-        [COMMAND_VM_BACKUP_BEGUN] = true,
+        [COMMAND_VM_BACKUP_BEGUN] = true,     [COMMAND_VM_REKEYED] = true,
     };
 
     if (in_place_is_under_way(vm) && conflicts[kind]) {
@@ -85,6 +85,10 @@ enum status in_place_check(const struct registry *registry, const struct vm *vm,
 
     if (in_place_is_under_way(vm)) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE, UNDER_WAY);
+    }
+    if (vm->rekey.phase != REKEY_NONE) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "its rekey is unfinished: finish or cancel that with `tccpctl vm rekey`");
     }
     if (suspension_is_saved(vm)) {
         return refuse(ret_refusal, REFUSAL_WRONG_STATE,

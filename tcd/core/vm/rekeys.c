@@ -3,6 +3,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/backup_places.h"
+#include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
 #include "tcd/core/net/networks.h"
@@ -223,9 +224,10 @@ static enum refusal_code check_disks(struct registry *registry, const struct vm 
 {
     for (unsigned i = 0; i < vm->disk_count; i++) {
         TRY_VERDICT(disk_check_owner(registry, vm->disks[i], registry->command));
-        if (vm->disks[i]->snapshots.restore != 0) {
+        if (vm->disks[i]->snapshots.restore != 0 ||
+            (vm_has_ended(vm) && snapshot_holding_tpm(vm->disks[i]))) {
             return state_refuse(registry, REFUSAL_WRONG_STATE,
-                                "the restore of a snapshot is pending: start the VM first");
+                                "a restore is pending: start the VM first");
         }
     }
     return REFUSAL_NONE;

@@ -71,6 +71,7 @@ void rollback_claims_applied(struct rollback_claims *claims, const struct comman
         claims->has_suspected = true;
     } else if (command->kind == COMMAND_VM_STOP_REQUESTED ||
                command->kind == COMMAND_SNAPSHOT_RESTORED ||
+               command->kind == COMMAND_IN_PLACE_REQUESTED ||
                command->kind == COMMAND_GRANT_ISSUED) {
         struct claim_record *record = record_map_get(claims->records, &command->vm.vm);
 

@@ -133,6 +133,24 @@ TEST(the_vm_and_its_snapshots_are_held_while_a_node_writes)
     assert_verdict(EXPIRY(), "wrong-state");
 }
 
+TEST(a_restore_and_a_rekey_exclude_each_other)
+{
+    struct command rekey;
+
+    run_with_tpm();
+    writing_begin();
+    rekey = OF_VM(COMMAND_VM_REKEYED);
+    rekey.vm.rekey_step = REKEY_BEGIN;
+    assert_verdict_as(FIXTURE_ALICE, rekey, "wrong-state");
+    assert_done(IN_PLACE(ENDED));
+    rekey.rests.generation = vm()->generation;
+    assert_verdict_as(FIXTURE_ALICE, rekey, "wrong-state");
+    run_and_write();
+    rekey.rests.generation = vm()->generation;
+    assert_verdict_as(FIXTURE_ALICE, rekey, "none");
+    assert_verdict(IN_PLACE(REQUESTED), "wrong-state");
+}
+
 TEST(a_cancelled_restore_leads_back_to_the_replaced_disk_and_can_be_repeated)
 {
     struct command late;

@@ -121,3 +121,29 @@ TEST(after_a_recovery_no_files_are_removed_before_the_node_has_returned_its_labe
     (void)say(0, MESSAGE(VM_INVENTORY), &inventory.base);
     assert_non_null(strstr(told_after(LATER_MS), "tidy@0"));
 }
+
+TEST(the_leader_deletes_a_replaced_disk_when_its_time_has_come)
+{
+    struct command schedule;
+
+    bring_up();
+    (void)report(0, EVENT(ENDED), fixture_disk_state(1, 5, true));
+    fixture_allow_in_place(&world.core, 0);
+    schedule = fixture_backup_command(&world.core, COMMAND_VM_BACKUP_SCHEDULED, VM);
+    schedule.backup.plan.interval_s = 0;
+    fixture_must(&world.core, schedule);
+    fixture_must(&world.core,
+                 fixture_in_place_command(&world.core, COMMAND_IN_PLACE_REQUESTED, VM));
+    fixture_must(&world.core,
+                 fixture_snapshot_command(&world.core, COMMAND_SNAPSHOT_TAKEN, VM, 0, ""));
+    fixture_must(&world.core, fixture_in_place_command(&world.core, COMMAND_IN_PLACE_ENDED, VM));
+    world.leader.steady_s = vm()->disk.snapshots.items[0].expires_s - 1;
+    reconciler_visit(world.leader.reconciler, &vm()->id);
+    assert_int_equal(vm()->disk.snapshots.count, 1);
+    /* This leader puts no time into its commands, so another one advances the state's clock. */
+    schedule.steady_s = ++world.leader.steady_s;
+    schedule.rests.generation = vm()->generation;
+    fixture_must(&world.core, schedule);
+    (void)told_after(LATER_MS);
+    assert_int_equal(vm()->disk.snapshots.count, 0);
+}
