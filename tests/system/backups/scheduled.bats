@@ -188,6 +188,41 @@ listed_are() {
     listed_are state 'stored stored stored damaged damaged stored'
 }
 
+# answered ANSWER ARGUMENT...: the customer runs the command on a terminal, and types that.
+answered() {
+    local addresses
+
+    mapfile -t addresses < <(perimeter_addresses)
+    script -qec "$(printf '%q ' "${tccpctl[@]}" "HOME=$perimeter" "$programs/cli/tccpctl" "${@:2}" "${addresses[@]}" \
+        --perimeter "$(<id)" --identity carol.key)" /dev/null <<<"$1"
+}
+
+@test "a schedule that drops backups names them, and deletes them at once only if that is confirmed" {
+    local backups
+
+    backups=("$(directory_of web)"/2*)
+    run -1 answered n vm backup schedule web --keep 1
+    [[ $output == *"${backups[0]##*/}"*'delete them now?'* ]]
+    schedule_has web '.keep == 4 and .to_delete == null'
+    run -0 customer vm backup schedule web --keep 1 --keep-monthly 1 </dev/null
+    [[ $output == *"${backups[0]##*/}"*'stay for a day'* ]]
+    schedule_has web '(.to_delete | length) == 5 and (.deletes_at | fromdate) > now + 80000'
+    listed_are 'kept_as[]' 'dropped dropped dropped dropped dropped monthly last'
+    customer vm backup schedule web --keep 4 </dev/null
+    schedule_has web '.backups == 6 and .to_delete == null and .keep_monthly == 1'
+    customer vm backup schedule web --keep 1 --keep-monthly 0 --yes
+    kinds_are web full
+    eventually 30 n1 tc1 -- holds_only_listed web
+    customer vm backup schedule web --keep 4
+}
+
+backups_are_reported_as_blocked() {
+    schedule_has web '.state == "blocked" and (.problem | test("revoke"))' || return
+    customer status -o json | jq -e 'any(.problems[]; .code == "vms-backup-blocked")' || return
+    customer vm get web | grep -q 'BACKUP PROBLEM' || return
+    customer events -o json | grep -q 'backups need attention'
+}
+
 # The VM has backups in the bucket, and older ones in the image store.
 deletion_hits_nothing_else() {
     run -1 customer vm backup delete web --from "$(<store/url)/./bucket" "${bucket[@]:1}" --yes
@@ -214,6 +249,9 @@ deletion_hits_nothing_else() {
     customer vm owner add web dave.key.pub --role admin --yes
     customer vm owner remove web dave.key.pub --yes
     schedule_has web '.waits_for | test("revoke")'
+    run -1 customer vm backup create web --wait
+    [[ $output == *'cannot begin'*--to* ]]
+    eventually 30 tc1 -- backups_are_reported_as_blocked
     customer vm delete web --yes
     rm -r image store/objects/*/[0-9a-f][0-9a-f][0-9a-f][0-9a-f]*
     customer vm backup restore web --name web2 --wait
