@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # `vm rekey` replaces a VM by a copy with new keys. Each test can run alone.
+# TCCP_KILL_FIRST and TCCP_KILL_STEP choose the writes at which the last test kills the command.
 # network: its own
 # shellcheck disable=SC2034,SC2154  # The support files set and read the variables.
 
@@ -139,7 +140,7 @@ on_terminal() {
     vm_is mail stopped
 }
 
-# killed_at COUNT USER ARGUMENT...: kills the command at its COUNT-th write, to a socket or a file. Fails if it ends sooner.
+# killed_at COUNT USER ARGUMENT...: kills the command at its COUNT-th write. Fails if it ends sooner.
 killed_at() {
     local ended=0 wrapper=(strace -o /dev/null -e trace=write -e "inject=write:signal=KILL:when=$1")
 
@@ -154,15 +155,20 @@ phase_of() {
 }
 
 @test "after a kill at any step, an administrator on another machine continues or goes back" {
-    local count=1 before old
+    local count=${TCCP_KILL_FIRST:-1} before old
 
     only_with_all
     small_launch app
     before=$(kept carol app)
     old=$(vm_id app)
     while killed_at $count carol vm rekey app --yes --grace 1s; do
-        count=$((count + ${TCCP_KILL_STEP:-1}))
-        [ "$(phase_of app)" != 0 ] || continue
+        echo "# killed at write $count, in phase $(phase_of app)" >&3
+        # Each step has several writes. An odd distance alternates between going back and continuing.
+        count=$((count + ${TCCP_KILL_STEP:-5}))
+        if [ "$(phase_of app)" = 0 ]; then
+            old=$(vm_id app)
+            continue
+        fi
         echo "$(phase_of app) $(perimeter_json 'map(select(.name == "app")) | length' vm list)" >>phases
         [[ $(customer vm get app) == *"rekey unfinished"* ]]
         run -1 customer vm start "$old"
@@ -181,5 +187,5 @@ phase_of() {
     refute cat failures
     # The kills have left the old VM alone, with a waiting successor, and replaced.
     [ "$(sort -u phases | xargs)" = "1 1 1 2 4 2" ]
-    [ -z "$(ls -A home-carol/.local/state/tccp/rekey | grep "${old:0:16}")" ]
+    refute compgen -G "home-carol/.local/state/tccp/rekey/*${old:0:16}*"
 }
