@@ -184,7 +184,7 @@ TESTS += %D%/disks/storage_marks.bats
 # Export, import and copy.
 TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats %D%/backups/rekey.bats
 # Scheduled incremental backups.
-TESTS += %D%/backups/extras.bats %D%/backups/scheduled.bats
+TESTS += %D%/backups/extras.bats %D%/backups/in_place.bats %D%/backups/scheduled.bats
 TESTS += %D%/backups/history.bats
 LONG_TESTS += %D%/backups/scheduled_faults.bats %D%/backups/rgw.bats
 LONG_TESTS += %D%/disks/discard.bats
