@@ -258,6 +258,10 @@ static enum exit_code hand_over(struct rekey *rekey)
     client_note(client, "stopping %s ...", rekey->old.name);
     CLIENT_TRY(vm_stop(rekey, rekey->old.id));
     CLIENT_TRY(vm_reload(rekey->session, rekey->old.id, &rekey->old));
+    /* The coordinator has repeated a handover that its recovery had forgotten. */
+    if (rekey->old.status->rekey_phase == REKEY_OLD_REPLACED) {
+        return EXIT_DONE;
+    }
     if (rekey->old.status->rekey_peer.len == 0) {
         images_discard(prefix);
     }

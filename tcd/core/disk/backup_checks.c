@@ -25,6 +25,9 @@ const char *backup_checks_key_obstacle(const struct registry *registry, const st
         (backup_checks_is_elsewhere(vm, node) && !vm->policy.may_migrate)) {
         return "the VM's policy does not allow the node that reaches its disks";
     }
+    if (!runs_it && vm->forgotten_policy_number != 0) {
+        return "a recovery has forgotten the VM's policy: set it again with `vm policy set`";
+    }
     if (!runs_it && rollback_needs_consent(registry, vm)) {
         return "the coordinator may have been rolled back: start the VM once, with "
                "--accept-rollback";

@@ -339,7 +339,7 @@ enum refusal_code backup_places_inherit(struct registry *registry, struct vm *su
     const struct view predecessors = reader_sized16(&reader, BACKUP_PREDECESSORS_SIZE_MAX);
     const struct view destination = reader_sized16(&reader, BACKUP_DESTINATION_SIZE_MAX);
     struct vm_backups *backups = &successor->backups;
-    uint64_t last_s;
+    const struct owner_table owners = disk_owner_table(&old->disk);
 
     if (!vm_backups_are_planned(old)) {
         return REFUSAL_NONE;
@@ -351,14 +351,11 @@ enum refusal_code backup_places_inherit(struct registry *registry, struct vm *su
                             "the destination of its backups was changed meanwhile");
     }
     place_leave(old);
-    vm_backups_drop(registry, successor);
-    last_s = max_u64(backups->last_s, old->backups.last_s);
     *backups = old->backups;
     old->backups = (struct vm_backups){
         .plan = backups->plan, .attempt = TAKE(backups->attempt), .last_s = backups->last_s};
     vm_backups_drop(registry, old);
 
-    backups->last_s = last_s;
     backups->requested++;
     backups->needs_salt = true;
     bytes_free(&backups->predecessors);
@@ -371,6 +368,8 @@ enum refusal_code backup_places_inherit(struct registry *registry, struct vm *su
     }
     backups->salt = (struct digest){{0}};
     memcpy(backups->name, successor->name.text, sizeof backups->name);
+    /* An administrator may have left the successor since the handover. */
+    backup_places_note_owners(registry, successor, &owners, &registry->command->actor);
     return REFUSAL_NONE;
 }
 

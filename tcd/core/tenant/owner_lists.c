@@ -10,6 +10,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/policy_changes.h"
+#include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/vms.h"
 
 #include <inttypes.h>
@@ -294,6 +295,7 @@ enum refusal_code owners_change(struct registry *registry, const struct command 
     if (check_change(registry, disk, command, &table, &refusal) != STATUS_OK) {
         return state_refuse_as(registry, &refusal);
     }
+    TRY_VERDICT(rekey_check_authority(registry, disk->vm));
     before = disk_owner_table(disk);
     former = disk->owners;
     disk_uncount(registry, disk);

@@ -1,6 +1,7 @@
 #include "tcd/core/vm/rekeys.h"
 
 #include "tcd/core/audit.h"
+#include "tcd/core/cluster/recovery.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/disk/backup_places.h"
 #include "tcd/core/disk/disk_snapshots.h"
@@ -41,7 +42,7 @@ static void cards_pass(struct registry *registry, struct vm *from, struct vm *to
 /* A VM gives up its addresses only if no copy of it can still use them. */
 static enum refusal_code check_ended(struct registry *registry, const struct vm *vm)
 {
-    if (!vm_has_ended(vm) || vm->guest.cards_held_until_s > registry->time_s) {
+    if (!vm_has_ended(vm) || vm->guest.cards_held_until_s > registry_now(registry).steady_s) {
         return state_refuse(registry, REFUSAL_WRONG_STATE,
                             "a copy of the VM may still run with its addresses: try again later");
     }
@@ -77,6 +78,13 @@ enum refusal_code rekey_check_command(struct registry *registry, const struct vm
                             "rekey`, or goes back with `vm rekey --cancel`");
     }
     return REFUSAL_NONE;
+}
+
+enum refusal_code rekey_check_authority(struct registry *registry, const struct vm *vm)
+{
+    return vm && vm->rekey.phase == REKEY_OLD_REPLACED
+               ? disks_check_owner(registry, peer_of(registry, vm), registry->command)
+               : REFUSAL_NONE;
 }
 
 const struct vm *rekey_own_predecessor(const struct registry *registry,
@@ -204,6 +212,8 @@ bool rekeys_are_consistent(const struct registry *registry)
 static void delete_with_disks(struct registry *registry, struct vm *vm)
 {
     const struct command *cause = registry->command;
+    /* A recovery may have forgotten that this successor has the only current disks. */
+    const bool keeps_files = cause->vm.keeps_files || is_successor(vm);
     struct command effect = *cause;
 
     registry->command = &effect;
@@ -212,10 +222,10 @@ static void delete_with_disks(struct registry *registry, struct vm *vm)
         struct disk *disk = vm->disks[1];
 
         second_disk_detach_as_effect(registry, disk, "");
-        second_disk_delete(registry, disk, cause->vm.keeps_files);
+        second_disk_delete(registry, disk, keeps_files);
     }
     effect.kind = COMMAND_VM_DELETED;
-    vm_bury(registry, vm, cause->vm.keeps_files);
+    vm_bury(registry, vm, keeps_files);
     registry->command = cause;
 }
 
@@ -321,6 +331,11 @@ static enum refusal_code step_apply(struct registry *registry, enum rekey_step s
 {
     const uint32_t phase = old->rekey.phase;
 
+    /* Only a recovery can have forgotten the handover to a successor that has run. */
+    if (step == REKEY_BEGIN && phase == REKEY_OLD_FROZEN && successor &&
+        (!vm_has_ended(successor) || successor->disk.state.sequence != 0)) {
+        return hand_over(registry, old, successor);
+    }
     if (step == REKEY_BEGIN && !is_successor(old)) {
         return begin(registry, old, successor);
     }
@@ -348,9 +363,10 @@ enum refusal_code rekey_apply(struct registry *registry, const struct command *c
     if (!digest_equal(&command->vm.successor, &old->rekey.peer)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "another rekey has overtaken this one");
     }
-    /* After the handover, a removal of an owner applies to the successor. */
-    if (old->rekey.phase == REKEY_OLD_REPLACED) {
-        TRY_VERDICT(disks_check_owner(registry, successor, command));
+    TRY_VERDICT(rekey_check_authority(registry, old));
+    if (successor && recovery_doubts(registry, successor)) {
+        return state_refuse(registry, REFUSAL_WRONG_STATE,
+                            "the coordinator was recovered, and still looks for its successor");
     }
     TRY_VERDICT(step_apply(registry, command->vm.rekey_step, old, successor));
     audit_text(registry, "detail", details[command->vm.rekey_step]);

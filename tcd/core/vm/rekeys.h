@@ -7,6 +7,7 @@
  *   the generation that was exported, and every new beginning raises that generation.
  * - The successor takes over only with the same owners, and never with a weaker protection.
  * - The old VM and its data disks are deleted only after the successor has run with all its disks.
+ * - Nodes keep the files of a deleted successor, so that they can be rescued.
  */
 #ifndef TCCP_CORE_REKEYS_H
 #define TCCP_CORE_REKEYS_H
@@ -19,6 +20,10 @@ enum refusal_code rekey_apply(struct registry *registry, const struct command *c
 /* Refuses the commands that an unfinished rekey excludes. */
 enum refusal_code rekey_check_command(struct registry *registry, const struct vm *vm,
                                       enum command_kind kind);
+
+/* After the handover, only the successor's administrators decide about the old VM, which may be
+ * NULL. */
+enum refusal_code rekey_check_authority(struct registry *registry, const struct vm *vm);
 
 /* The VM that a launch replaces, if both count for the same customer. Otherwise NULL. */
 const struct vm *rekey_own_predecessor(const struct registry *registry,

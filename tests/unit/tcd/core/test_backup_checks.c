@@ -88,6 +88,18 @@ TEST(a_vm_that_may_not_migrate_gives_no_other_node_the_keys_of_its_disks)
                      fixture_node(&fixture, SHARING)->registration.id);
 }
 
+TEST(no_keys_are_released_under_a_policy_that_a_recovery_has_forgotten)
+{
+    struct vm *record;
+
+    run_scheduled(true);
+    upload_begin(WRITTEN);
+    record = table_find(&fixture.registry->vms, &vm()->id);
+    record->forgotten_policy_number = 1;
+    assert_refusal(release_to(ALSO_SHARING), "wrong-state", "forgotten");
+    record->forgotten_policy_number = 0;
+}
+
 TEST(a_quarantined_node_gets_no_keys_for_a_backup)
 {
     run_scheduled(true);

@@ -1,5 +1,7 @@
 /* The steps by which a copy with new keys replaces a VM. Every test ends by restoring a snapshot.
  */
+#include "tcd/core/codec/digest.h"
+#include "tcd/core/disk/backup_places.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tests/unit/tcd/core/second_disk_steps.h"
 
@@ -156,6 +158,7 @@ TEST(a_new_beginning_deletes_a_successor_that_has_not_taken_over)
     assert_done(step(REKEY_BEGIN));
     assert_int_equal(successor()->state, VM_DELETED);
     assert_true(disk_is_deleted(fixture_second_disk(&fixture, COPY)));
+    assert_true(successor()->disk.keeps_files);
     assert_true(vm()->rekey.was_running);
     overtaken.rests.generation = vm()->generation;
     assert_refusal(overtaken, "wrong-state", "overtaken");
@@ -204,6 +207,66 @@ TEST(an_owner_who_is_removed_after_the_handover_cannot_go_back)
     assert_done(step(REKEY_HAND_OVER));
     owners_set(successor(), OWNER_ADMIN, OWNER_NONE);
     assert_verdict_as(BOB, step(REKEY_CANCEL), "not-authorized");
+    assert_verdict_as(
+        BOB,
+        fixture_owners_change(&vm()->disk,
+                              (const enum owner_role[]){OWNER_NONE, OWNER_ADMIN, OWNER_NONE}),
+        "not-authorized");
+}
+
+TEST(a_removal_after_the_handover_stops_the_backups_to_a_bucket)
+{
+    const struct view bucket = view_string("bucket");
+    const struct digest sealed = sha256(bucket);
+    struct command command = fixture_backup_command(&fixture, COMMAND_VM_BACKUP_SCHEDULED, VM);
+    OWN(writer) struct writer heritage = writer_new(SIZE_MAX);
+
+    owners_set(vm(), OWNER_ADMIN, OWNER_ADMIN);
+    command.backup.plan.place = sealed;
+    command.backup.destination = bucket;
+    assert_done(command);
+    begin();
+    assert_done(launch_by(ALICE));
+    owners_set(successor(), OWNER_ADMIN, OWNER_ADMIN);
+    assert_done(step(REKEY_HAND_OVER));
+    owners_set(successor(), OWNER_ADMIN, OWNER_NONE);
+    run_successor();
+
+    writer_view(&heritage, digest_view(&sealed));
+    writer_sized16(&heritage, view_string("predecessors"));
+    writer_sized16(&heritage, bucket);
+    command = step(REKEY_FINISH);
+    command.vm.heritage = (struct view){heritage.data, heritage.size};
+    assert_done(command);
+    assert_non_null(backup_places_obstacle(successor()));
+}
+
+TEST(a_new_beginning_hands_over_to_a_successor_that_has_run)
+{
+    struct vm *record;
+
+    begin();
+    assert_done(launch_by(ALICE));
+    record = table_find(&fixture.registry->vms, &successor()->id);
+    record->disk.state.sequence = WRITTEN;
+    assert_done(step(REKEY_BEGIN));
+    assert_int_equal(successor()->rekey.phase, REKEY_NEW_ACTIVE);
+    record->disk.state.sequence = 0;
+    digest_touch_vm(fixture.registry, record);
+}
+
+TEST(a_wrong_date_does_not_free_the_addresses_of_a_copy_that_may_still_run)
+{
+    struct vm *old = table_find(&fixture.registry->vms, &vm()->id);
+    const uint64_t time_s = fixture.registry->time_s;
+
+    begin();
+    assert_done(launch_by(ALICE));
+    old->guest.cards_held_until_s = registry_now(fixture.registry).steady_s + 3600;
+    fixture.registry->time_s += 86400;
+    assert_refusal(step(REKEY_HAND_OVER), "wrong-state", "may still run");
+    fixture.registry->time_s = time_s;
+    old->guest.cards_held_until_s = 0;
 }
 
 TEST(the_successor_gets_the_addresses_within_a_full_quota_and_the_old_disks_go_last)
