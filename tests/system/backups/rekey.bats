@@ -154,38 +154,54 @@ phase_of() {
     perimeter_json "map(select(.name == \"$1\" and .cards != [])) | .[0].rekey_phase // 0" vm list
 }
 
+# recover_from COUNT OLD-ID: goes back after an odd count, and otherwise continues.
+recover_from() {
+    local phase
+
+    phase=$(phase_of app)
+    echo "# killed at write $1, in phase $phase" >&3
+    [ "$phase" != 0 ] || return 0
+    echo "$phase $(perimeter_json 'map(select(.name == "app")) | length' vm list)" >>phases
+    [[ $(customer vm get app) == *"rekey unfinished"* ]]
+    run -1 customer vm start "$2"
+    if (($1 % 2)); then
+        as_user dave vm rekey "$2" --cancel --yes --grace 1s
+        [ "$(vm_id app)" = "$2" ]
+    elif [ "$phase" = 4 ]; then
+        as_user dave vm rekey app --owner carol --yes --grace 1s
+    else
+        as_user carol vm rekey app --yes --grace 1s
+    fi
+}
+
+# Whether kills have left the old VM alone, with a waiting successor, and replaced.
+all_phases_were_hit() {
+    [ "$(sort -u phases | xargs)" = "1 1 1 2 4 2" ]
+}
+
 @test "after a kill at any step, an administrator on another machine continues or goes back" {
-    local count=${TCCP_KILL_FIRST:-1} before old
+    local count=${TCCP_KILL_FIRST:-1} unharmed=0 before old
 
     only_with_all
     small_launch app
     before=$(kept carol app)
-    old=$(vm_id app)
-    while killed_at $count carol vm rekey app --yes --grace 1s; do
-        echo "# killed at write $count, in phase $(phase_of app)" >&3
-        # Each step has several writes. An odd distance alternates between going back and continuing.
-        count=$((count + ${TCCP_KILL_STEP:-5}))
-        if [ "$(phase_of app)" = 0 ]; then
-            old=$(vm_id app)
-            continue
-        fi
-        echo "$(phase_of app) $(perimeter_json 'map(select(.name == "app")) | length' vm list)" >>phases
-        [[ $(customer vm get app) == *"rekey unfinished"* ]]
-        run -1 customer vm start "$old"
-        if ((count % 2)); then
-            as_user dave vm rekey "$old" --cancel --yes --grace 1s
-            [ "$(vm_id app)" = "$old" ]
-        elif [ "$(phase_of app)" = 4 ]; then
-            as_user dave vm rekey app --owner carol --yes --grace 1s
+    touch phases
+    # The number of writes varies between runs, so one may end before the kills have reached its last steps.
+    while [ $unharmed -lt 10 ]; do
+        old=$(vm_id app)
+        if killed_at "$count" carol vm rekey app --yes --grace 1s; then
+            recover_from "$count" "$old"
+            count=$((count + ${TCCP_KILL_STEP:-5}))
+        elif all_phases_were_hit; then
+            break
         else
-            as_user carol vm rekey app --yes --grace 1s
+            unharmed=$((unharmed + 1))
+            count=$((count - 60))
         fi
         [ "$(kept carol app)" = "$before" ]
         only_one app
-        old=$(vm_id app)
     done
     refute cat failures
-    # The kills have left the old VM alone, with a waiting successor, and replaced.
-    [ "$(sort -u phases | xargs)" = "1 1 1 2 4 2" ]
+    all_phases_were_hit
     refute compgen -G "home-carol/.local/state/tccp/rekey/*${old:0:16}*"
 }
