@@ -22,10 +22,6 @@ enum {
     DISK_SETUP_FD_COUNT,
 };
 
-#define PHRASE_TPM_UNREADABLE                                                                      \
-    "its vTPM cannot be read from the replaced disk: `vm backup restore --name` gives a new VM "   \
-    "with a new vTPM"
-
 enum disk_request_kind {
     DISK_REQUEST_SETUP = 1,
     DISK_REQUEST_RUN,

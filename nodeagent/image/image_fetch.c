@@ -4,7 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
-#include "nodeagent/disk/disk_control.h"
+#include "lib/protocol/vm/vtpm.h"
 #include "nodeagent/storage/disk_disposal.h"
 #include "nodeagent/storage/restore_check.h"
 

@@ -20,6 +20,10 @@ struct bundle_expectation;
 struct cluster_trust;
 struct tpm_public;
 
+#define PHRASE_TPM_UNREADABLE                                                                      \
+    "its vTPM cannot be read from the replaced disk: `vm backup restore --name` gives a new VM "   \
+    "with a new vTPM"
+
 enum { VTPM_SECRET_SIZE = 32 };
 
 enum vtpm_key { VTPM_KEY_STATE, VTPM_KEY_MIGRATION, VTPM_KEY_CA };

@@ -131,6 +131,7 @@ TEST(only_one_snapshot_of_an_export_may_exceed_the_quota)
     fixture.registry->level = LEVEL_EXPORT_QUOTA;
     take("tccpctl-export-00000001", SHARING);
     assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "tccpctl-export-00000002"), "quota");
+    fixture.registry->level = LEVEL_LATEST; /* The state has fields of that level. */
 }
 
 TEST(those_of_a_local_disk_take_the_space_of_its_node_until_the_vm_is_deleted)
