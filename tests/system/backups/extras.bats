@@ -200,3 +200,11 @@ delete() {
     [[ $output == *"deletes backups of team"*"stay for a day"* ]]
     kinds_are team "full full"
 }
+
+@test "a VM with new keys still refuses the owners that it had removed" {
+    only_with_all
+    describe 'owner = {"../bob.key.pub=admin", "../cy.key.pub=viewer"}'
+    customer vm stop db --force --wait
+    customer vm rekey db --yes
+    is_outdated bob
+}
