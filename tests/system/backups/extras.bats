@@ -204,7 +204,6 @@ delete() {
 @test "a VM with new keys still refuses the owners that it had removed" {
     only_with_all
     describe 'owner = {"../bob.key.pub=admin", "../cy.key.pub=viewer"}'
-    customer vm stop db --force --wait
-    customer vm rekey db --yes
+    customer vm rekey db --yes --grace 1s
     is_outdated bob
 }
