@@ -175,11 +175,11 @@ static enum status disk_upload(struct backup_upload *upload, size_t index,
                                struct refusal *ret_refusal)
 {
     const Tccp__VmBackupSource *source = upload->order->disks[index];
-    struct disk_packing packing = {.program = upload->settings->pack_program,
-                                   .place.storage = upload->storage,
-                                   .number = source->number,
-                                   .order.since = source->since,
-                                   .upload = parts_upload};
+    struct packer_job packing = {.program = upload->settings->pack_program,
+                                 .place.storage = upload->storage,
+                                 .number = source->number,
+                                 .order.since = source->since,
+                                 .upload = parts_upload};
     struct parts_call parts = {upload, packing.order.archive.text};
     struct refusal refusal = {0};
     struct pack_result result;

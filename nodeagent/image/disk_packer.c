@@ -39,7 +39,7 @@ static bool socket_pair_open(int *ret_own, int *ret_other)
     return is_open;
 }
 
-static enum status packer_start(const struct disk_packing *packing, struct packer *packer,
+static enum status packer_start(const struct packer_job *packing, struct packer *packer,
                                 struct refusal *ret_refusal)
 {
     OWN(fd) int control = -1;
@@ -65,7 +65,7 @@ static enum status packer_start(const struct disk_packing *packing, struct packe
                                "the node cannot run " PACK_PROGRAM ": %s", strerror(error));
 }
 
-static enum status result_await(const struct packer *packer, const struct disk_packing *packing,
+static enum status result_await(const struct packer *packer, const struct packer_job *packing,
                                 struct pack_result *ret_result, struct refusal *ret_refusal)
 {
     const struct image_interest *interest = &packing->interest;
@@ -97,7 +97,7 @@ static enum status result_await(const struct packer *packer, const struct disk_p
                   "%.*s", REFUSAL_DETAIL_SIZE - 1, ret_result->refusal.detail);
 }
 
-enum status disk_packer_run(struct disk_packing *packing, struct pack_result *ret_result,
+enum status disk_packer_run(struct packer_job *packing, struct pack_result *ret_result,
                             struct refusal *ret_refusal)
 {
     OWN(packer) struct packer packer = {.control = -1, .parts = -1, .memory = -1};

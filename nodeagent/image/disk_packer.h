@@ -13,7 +13,7 @@
 #include "nodeagent/image/pack_call.h"
 #include "nodeagent/storage/storage.h"
 
-struct disk_packing {
+struct packer_job {
     const char *program; /* tccp-disk */
     struct disk_place place;
     uint64_t number; /* of the snapshot */
@@ -26,8 +26,7 @@ struct disk_packing {
 
 /* Wipes the order's key. It refuses with DISK_CHANGED, DISK_OLDER or DISK_NEWER if the files are
  * not those of the order's state, and otherwise fails as the storage or upload() does. */
-WARN_UNUSED enum status disk_packer_run(struct disk_packing *packing,
-                                        struct pack_result *ret_result,
+WARN_UNUSED enum status disk_packer_run(struct packer_job *packing, struct pack_result *ret_result,
                                         struct refusal *ret_refusal);
 
 #endif

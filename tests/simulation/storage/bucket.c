@@ -189,7 +189,7 @@ enum status replaced_image_source_call(UNUSED const struct download_settings *se
 
 /* The uploader gets the stamp in the place of the parts. */
 REPLACE(disk_packer_run);
-enum status replaced_disk_packer_run(struct disk_packing *packing, struct pack_result *ret_result,
+enum status replaced_disk_packer_run(struct packer_job *packing, struct pack_result *ret_result,
                                      struct refusal *ret_refusal)
 {
     OWN(disk_handle) struct disk_handle files = {0};
