@@ -121,13 +121,14 @@ static enum refusal_code disk_check(struct registry *registry, const struct vm *
 {
     const struct restored_disk *restored = &command->in_place.disks[index];
     const struct disk *disk = disk_of(vm, restored);
+    const struct disk *previous = index > 0 ? disk_of(vm, restored - 1) : NULL;
 
     if (!disk) {
         return state_refuse(registry, REFUSAL_NOT_FOUND, "not all those disks are attached to it");
     }
     TRY_VERDICT(disk_check_owner(registry, disk, command));
     /* The boot disk comes first, and the order of the slots rules out a repeated disk. */
-    if (index == 0 ? disk->is_data : disk->slot <= disk_of(vm, restored - 1)->slot) {
+    if (previous ? disk->slot <= previous->slot : disk->is_data) {
         return state_refuse(registry, REFUSAL_MALFORMED, "the disks are not in the VM's order");
     }
     if (!disk_state_is_possible(&restored->state) ||
