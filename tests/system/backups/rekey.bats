@@ -58,7 +58,7 @@ small_launch() {
 }
 
 @test "a rekey keeps the data, addresses, owners, labels and backups, and the old keys open nothing new" {
-    local before old new digest image
+    local before old new digest image first
 
     printf '%s\n' 'name = "web"' 'image = "image"' 'user-data = "user-data"' 'network = {"lan"}' \
         'disk = {"data=24M"}' 'label = {"tier=front"}' >web.vm
@@ -70,6 +70,7 @@ small_launch() {
     digest=$(data_digest web)
     customer vm backup schedule web --every 1d --keep 5
     eventually 60 n1 tc1 -- kinds_are web full
+    first=$(customer vm backup list web -o name)
     customer vm snapshot create web nightly --wait
     old=$(vm_id web)
     run -0 customer vm owner remove web bob
@@ -93,6 +94,7 @@ small_launch() {
     schedule_has web '.state != "off" and .keep == 5'
     back_up web
     [ "$(customer vm backup list web -o json | jq 'map(select(.kind == "full")) | length')" -ge 2 ]
+    customer vm backup verify web "$first"
     [ "$(restored_digest web)" = "$digest" ]
     [ "$(<greeting)" = before-the-rekey ]
     image=$(customer vm proof get web -o json | jq -r .image)
@@ -105,9 +107,12 @@ small_launch() {
 }
 
 @test "a first owner who was removed gets nothing of the copy, and a stopped VM ends up stopped" {
-    local before
+    local before first
 
     small_launch db
+    customer vm backup schedule db --every 1d
+    eventually 60 n1 tc1 -- kinds_are db full
+    first=$(customer vm backup list db -o name)
     customer vm stop db --force --wait
     as_user dave vm owner remove db carol --owner carol
     before=$(kept dave db --owner carol)
@@ -115,6 +120,8 @@ small_launch() {
     [[ $output == *"you become its first owner"* ]]
     [ "$(kept dave db)" = "$before" ]
     run -4 customer vm get db --owner dave
+    as_user dave vm backup verify db "$first"
+    as_user dave vm backup create db --wait
 }
 
 # on_terminal ANSWER ARGUMENT...: carol's command, whose question gets that answer.
