@@ -24,7 +24,6 @@ cli_libcli_a_SOURCES = \
 	%D%/backup/incremental.c \
 	%D%/backup/schedule.c %D%/backup/schedule.h \
 	%D%/backup/vm_backup.c \
-	%D%/backup/vm_rekey.c %D%/backup/vm_rekey.h \
 	%D%/cluster/backup_expiry.c %D%/cluster/backup_expiry.h \
 	%D%/cluster/acknowledge.c \
 	%D%/cluster/cluster.c \
@@ -219,6 +218,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_owners.c %D%/vm/vm_owners.h \
 	%D%/vm/vm_policy.c %D%/vm/vm_policy.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
+	%D%/vm/vm_rekey.c %D%/vm/vm_rekey.h \
 	%D%/vm/vm_several.c %D%/vm/vm_several.h \
 	%D%/vm/vm_show.c \
 	%D%/vm/vm_tpm.c

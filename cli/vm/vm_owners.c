@@ -1,8 +1,8 @@
 /* `vm owner`: who may administer, start or see a VM. */
 #include "cli/vm/vm_owners.h"
 
-#include "cli/backup/vm_rekey.h"
 #include "cli/common/output.h"
+#include "cli/vm/vm_rekey.h"
 
 #include "lib/client/backup/backup_history.h"
 #include "lib/client/base/files.h"

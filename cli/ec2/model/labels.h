@@ -13,8 +13,6 @@
 
 #include "proto/admin.pb-c.h"
 
-#define EC2_LABEL_PREFIX "tccp-ec2/"
-
 /* Tags follow the endpoint's own labels, as far as they are valid labels and there is room. */
 void ec2_labels_make(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
                      const Tccp__VmStatus *vm, struct vm_labels *ret_labels);

@@ -13,6 +13,9 @@
 
 #include "lib/protocol/wire/signed_message.h"
 
+/* The keys with which the EC2 endpoint marks its VMs begin like this. */
+#define EC2_LABEL_PREFIX "tccp-ec2/"
+
 enum {
     LABEL_COUNT_MAX = 50,
     LABEL_KEY_SIZE_MAX = 128,      /* bytes */

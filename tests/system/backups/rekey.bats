@@ -109,6 +109,7 @@ small_launch() {
 @test "a first owner who was removed gets nothing of the copy, and a stopped VM ends up stopped" {
     local before first
 
+    only_with_all
     small_launch db
     customer vm backup schedule db --every 1d
     eventually 60 n1 tc1 -- kinds_are db full

@@ -1,10 +1,9 @@
-#include "cli/backup/vm_rekey.h"
+#include "cli/vm/vm_rekey.h"
 
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
-#include "cli/ec2/model/labels.h"
 #include "cli/vm/vm_proof.h"
 
 #include "lib/client/backup/rekey.h"
