@@ -14,7 +14,7 @@ first_tests=(closed_node tpm clock test_replica quickstart host_profile faults m
     'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web 'tests/system/*')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
-    closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade)
+    closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade history_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #
@@ -64,7 +64,7 @@ part alone "Closed hosts: bonds, mirrors and new firmware" closed_hardware
 part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_full ceph_moves quickstart_ceph closed_ceph
-part plain "Backups" backups history in_place scheduled scheduled_faults rgw rekey
+part plain "Backups" backups history history_upgrade in_place scheduled scheduled_faults rgw rekey
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
 part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
 part alone "The demo with the image of the README" quickstart

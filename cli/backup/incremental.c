@@ -8,6 +8,7 @@
 #include "cli/vm/vm_launch.h"
 
 #include "lib/base/message.h"
+#include "lib/client/backup/backup_deletion.h"
 #include "lib/client/backup/backup_restore.h"
 #include "lib/client/backup/backup_schedule.h"
 #include "lib/client/backup/bucket_choice.h"
@@ -17,17 +18,16 @@
 #include <libgen.h>
 #include <stdlib.h>
 
-static struct value *entry_value(const struct backup_entry *entry)
+static struct value *entry_value(const Tccp__VmBackupEntry *entry)
 {
     struct value *object = value_object();
 
     value_set_string(object, "backup", backup_name_of(entry->time_s).text);
-    value_set_time(object, "taken_at",
-                   entry->record ? backup_taken_at_s(entry->record) : entry->time_s);
+    value_set_time(object, "taken_at", backup_taken_at_s(entry));
     value_set_string(object, "kind", entry->is_full ? "full" : "increment");
     value_set_number(object, "size", entry->stored_size);
-    value_set_bool(object, "authenticated", entry->record && entry->record->is_authenticated);
-    schedule_set_reasons(object, entry->record);
+    value_set_bool(object, "authenticated", entry->is_authenticated);
+    schedule_set_reasons(object, entry);
     return object;
 }
 
@@ -51,7 +51,6 @@ static enum exit_code create_run(struct cli *cli)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     OWN(owned_vm) struct owned_vm vm = {0};
     OWN(value) struct value *object = NULL;
-    const Tccp__VmBackupEntry *made;
 
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(vm_owner_open(session, argument_at(cli, 0), &vm));
@@ -61,9 +60,7 @@ static enum exit_code create_run(struct cli *cli)
              vm_argument(cli).text);
         return schedule_show(cli, session, &vm, response->vm_backups);
     }
-    made = response->vm_backups->kept[response->vm_backups->n_kept - 1];
-    object = entry_value(&(struct backup_entry){made->time_s, made->stored_size,
-                                                .is_full = made->is_full, .record = made});
+    object = entry_value(response->vm_backups->kept[response->vm_backups->n_kept - 1]);
     return output_object(cli, object, entry_columns);
 }
 
@@ -127,6 +124,7 @@ static enum exit_code query_read(const struct cli *cli, bool needs_session,
     struct backup_query *query = &command->query;
 
     CLI_TRY(bucket_read(cli, "from", &command->from));
+    query->client = &cli->client;
     query->word = cli->argument_count > 0 ? argument_at(cli, 0) : "";
     query->from = command->from.url ? &command->from : NULL;
     if (query->from) {
@@ -161,9 +159,9 @@ static enum exit_code chain_open(const struct cli *cli, bool needs_session,
     command->query.is_for_one = true;
     command->query.time_s = time_s;
     CLI_TRY(query_read(cli, needs_session, command));
-    CLI_TRY(backup_catalog_open(&cli->client, &command->query, &command->catalog));
+    CLI_TRY(backup_catalog_open(&command->query, &command->catalog));
     CLI_TRY(backup_chain_open(&command->catalog, time_s, &command->chain));
-    if (time_s == 0 && (command->catalog.count == 0 || !command->catalog.entries[0].is_recorded)) {
+    if (time_s == 0 && (command->catalog.count == 0 || !command->catalog.entries[0].record)) {
         note(cli, "without the coordinator's record, nothing proves that no later backup was made");
     }
     return EXIT_DONE;
@@ -171,9 +169,9 @@ static enum exit_code chain_open(const struct cli *cli, bool needs_session,
 
 /* --- list --- */
 
-static const char *place_name(const struct backup_catalog *catalog, size_t place)
+static const char *place_name(const struct backup_directories *directories, size_t place)
 {
-    const char *path = catalog->places[place].directory.text, *slash = strrchr(path, '/');
+    const char *path = directories->at[place].path.text, *slash = strrchr(path, '/');
 
     return slash ? slash + 1 : path;
 }
@@ -181,21 +179,21 @@ static const char *place_name(const struct backup_catalog *catalog, size_t place
 static enum exit_code vms_list(const struct cli *cli, struct catalog_command *command)
 {
     static const struct column columns[] = {{"NAME", "name", 0}, {"ID", "id", 0}, {NULL, NULL, 0}};
-    const struct backup_catalog *catalog = &command->catalog;
+    OWN(backup_directories) struct backup_directories found = {.query = &command->query};
     OWN(value) struct value *list = value_list();
 
-    CLI_TRY(backup_catalog_list_vms(&cli->client, &command->query, &command->catalog));
-    if (catalog->place_count == 0 && command->query.from) {
+    CLI_TRY(backup_directories_search(&found));
+    if (found.count == 0 && command->query.from) {
         note(cli, "no VM has backups there; --from names what holds the directories NAME.ID, which "
                   "in the image store is KEY-ID/" BACKUP_STORE_DIRECTORY);
     }
-    for (size_t i = 0; i < catalog->place_count; i++) {
-        const char *name = place_name(catalog, i), *dot = strrchr(name, '.');
+    for (size_t i = 0; i < found.count; i++) {
+        const char *name = place_name(&found, i), *dot = strrchr(name, '.');
         bool is_repeated = false;
         struct value *row;
 
         for (size_t k = 0; k < i; k++) {
-            is_repeated |= strcmp(place_name(catalog, k), name) == 0;
+            is_repeated |= strcmp(place_name(&found, k), name) == 0;
         }
         if (is_repeated) {
             continue;
@@ -215,7 +213,7 @@ static bool base_is_whole(const struct backup_catalog *catalog, size_t index,
     while (index-- > 0) {
         const struct backup_entry *entry = &catalog->entries[index];
 
-        if (manifest ? entry->time_s == manifest->base_s : entry->is_recorded) {
+        if (manifest ? entry->time_s == manifest->base_s : entry->record != NULL) {
             return entry->is_whole;
         }
     }
@@ -226,42 +224,44 @@ static bool base_is_whole(const struct backup_catalog *catalog, size_t index,
 static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, struct value *list)
 {
     OWN(message) Tccp__VmBackupManifest *manifest = NULL;
-    struct backup_entry entry = catalog->entries[index];
-    const char *state = entry.record && entry.record->is_damaged ? "damaged" : "stored";
+    struct backup_directories *directories = &catalog->directories;
+    struct backup_entry *entry = &catalog->entries[index];
+    Tccp__VmBackupEntry shown = {.time_s = entry->time_s};
+    enum status status = STATUS_OK;
+    const char *state = "stored";
     struct refusal refusal;
-    const enum status status = entry.is_recorded
-                                   ? STATUS_OK
-                                   : backup_catalog_try(catalog, entry.time_s, &manifest, &refusal);
     struct value *row;
 
+    if (entry->record) {
+        shown = *entry->record;
+    } else {
+        CLI_TRY(backup_directories_enter(directories, entry->place));
+        status = backup_catalog_read(catalog, entry->time_s, &manifest, &refusal);
+    }
     if (status == STATUS_REFUSED || status == STATUS_CLOSED) {
-        return backup_location_report(&catalog->location, "read", catalog->directory.text, status,
-                                      &refusal);
+        return backup_location_report(&directories->location, "read", directories->path.text,
+                                      status, &refusal);
     }
     for (size_t i = 0; manifest && i < manifest->n_disks; i++) {
-        entry.is_full = manifest->base_s == 0;
-        entry.stored_size += manifest->disks[i]->archive->stored_size;
+        shown.taken_at_s = backup_manifest_taken_at_s(manifest);
+        shown.is_authenticated = manifest->is_authenticated;
+        shown.is_full = manifest->base_s == 0;
+        shown.stored_size += manifest->disks[i]->archive->stored_size;
     }
-    row = entry_value(&entry);
-    if (manifest) {
-        value_set_time(row, "taken_at", backup_manifest_taken_at_s(manifest));
-        value_set_bool(row, "authenticated", manifest->is_authenticated);
-    }
-    if (entry.is_missing) {
-        state = "missing";
-    }
+    row = entry_value(&shown);
     if (status != STATUS_OK) {
         state = status == STATUS_NOT_FOUND ? "incomplete" : "damaged";
         value_set(row, "kind", value_null());
         value_set(row, "size", value_null());
-    }
-    if (strcmp(state, "stored") == 0 && !entry.is_full &&
-        !base_is_whole(catalog, index, manifest)) {
+    } else if (entry->is_missing || shown.is_damaged) {
+        state = entry->is_missing ? "missing" : "damaged";
+    } else if (!shown.is_full && !base_is_whole(catalog, index, manifest)) {
         state = "broken";
+    } else {
+        entry->is_whole = true;
     }
-    catalog->entries[index].is_whole = strcmp(state, "stored") == 0;
     value_set_string(row, "state", state);
-    value_set_string(row, "directory", catalog->places[entry.place].directory.text);
+    value_set_string(row, "directory", directories->at[entry->place].path.text);
     value_add(list, row);
     return EXIT_DONE;
 }
@@ -275,7 +275,7 @@ static enum exit_code list_run(struct cli *cli)
     if (cli->argument_count == 0) {
         return vms_list(cli, &command);
     }
-    CLI_TRY(backup_catalog_open(&cli->client, &command.query, &command.catalog));
+    CLI_TRY(backup_catalog_open(&command.query, &command.catalog));
     for (size_t i = 0; i < command.catalog.count; i++) {
         CLI_TRY(entry_add(&command.catalog, i, list));
     }
@@ -424,6 +424,7 @@ static enum exit_code restore_run(struct cli *cli)
     CLI_TRY(setting_perimeter(cli) ? setting_perimeter_id(cli, &request.perimeter_id) : EXIT_DONE);
     CLI_TRY(chain_open(cli, name != NULL, &command));
     if (!setting_perimeter(cli)) {
+        ASSERT(command.catalog.maker);
         request.perimeter_id = command.catalog.maker->scope.perimeter_id;
         note(cli, "the result is signed for the perimeter that made the backup; to import it into "
                   "another one, name that with --perimeter");
@@ -459,22 +460,25 @@ static enum exit_code delete_run(struct cli *cli)
     static const struct column columns[] = {
         {"NAME", "name", 0}, {"DELETED", "deleted", 0}, {NULL, NULL, 0}};
     OWN(catalog_command) struct catalog_command command = {.identity = NULL};
-    const struct backup_catalog *catalog = &command.catalog;
+    struct backup_catalog *catalog = &command.catalog;
+    struct backup_directories *directories = &catalog->directories;
     OWN(value) struct value *object = value_object();
+    size_t count;
 
     CLI_TRY(query_read(cli, true, &command));
-    CLI_TRY(backup_catalog_open(&cli->client, &command.query, &command.catalog));
-    if (catalog->location.directory) {
+    CLI_TRY(backup_catalog_open(&command.query, &command.catalog));
+    CLI_TRY(backup_directories_enter(directories, 0));
+    if (directories->location.directory) {
         return report_usage(cli, "--from names a local directory: remove it yourself");
     }
     CLI_TRY(confirm(cli, "Delete all %zu backups in %s%s, and make no more there", catalog->count,
-                    backup_location_show(&catalog->location, catalog->directory.text).text,
-                    catalog->place_count > 1 ? " and in the VM's other directories" : ""));
-    CLI_TRY(backup_catalog_delete(&command.catalog));
-    bucket_versions_report(&command.catalog.location);
+                    backup_location_show(&directories->location, directories->path.text).text,
+                    directories->count > 1 ? " and in the VM's other directories" : ""));
+    CLI_TRY(backup_delete_all(catalog, &count));
+    bucket_versions_report(&directories->location);
     value_set_string(object, "name", catalog->vm.name);
     value_set_hex(object, "vm", digest_view(&catalog->vm.id));
-    value_set_number(object, "deleted", catalog->count);
+    value_set_number(object, "deleted", count);
     return output_object(cli, object, columns);
 }
 
@@ -538,8 +542,7 @@ const struct cli_command vm_incremental_commands[] = {
     {"vm", "backup delete", "NAME|ID", 1, 1, "delete all backups of a VM, and its schedule",
      "Deleting a VM leaves its backups in place, and they no longer expire. This command removes "
      "those at all of the VM's destinations, or in the bucket that --from names. It asks for "
-     "confirmation, "
-     "unless you pass --yes.",
+     "confirmation, unless you pass --yes.",
      list_options, delete_run},
     {0},
 };

@@ -119,13 +119,13 @@ void schedule_set_reasons(struct value *object, const Tccp__VmBackupEntry *recor
                                         "last-good", "base",   "dropped"};
     struct value *reasons = value_list();
 
-    for (size_t i = 0; record && i < ARRAY_SIZE(words); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
         if (record->reasons & 1U << i) {
             value_add(reasons, value_string(words[i]));
         }
     }
     value_set(object, "kept_as", reasons);
-    value_set(object, "deletes_at", time_or_null(record ? record->expires_at_s : 0));
+    value_set(object, "deletes_at", time_or_null(record->expires_at_s));
 }
 
 static void retention_set(struct value *object, const Tccp__VmBackups *status)

@@ -10,9 +10,12 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup_disk.c %D%/backup/backup_disk.h \
 	%D%/backup/backup_export.c \
 	%D%/backup/backup_in_place.c %D%/backup/backup_in_place.h \
+	%D%/backup/backup_key_search.c %D%/backup/backup_key_search.h \
 	%D%/backup/backup_rescue.c \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/backup/backup_catalog.c %D%/backup/backup_catalog.h \
+	%D%/backup/backup_deletion.c %D%/backup/backup_deletion.h \
+	%D%/backup/backup_directories.c %D%/backup/backup_directories.h \
 	%D%/backup/backup_history.c %D%/backup/backup_history.h \
 	%D%/backup/backup_location.c %D%/backup/backup_location.h \
 	%D%/backup/bucket_choice.c %D%/backup/bucket_choice.h \

@@ -186,7 +186,7 @@ TESTS += %D%/backups/backups.bats %D%/backups/backup_settings.bats %D%/backups/r
 # Scheduled incremental backups.
 TESTS += %D%/backups/extras.bats %D%/backups/in_place.bats %D%/backups/scheduled.bats
 TESTS += %D%/backups/history.bats
-LONG_TESTS += %D%/backups/scheduled_faults.bats %D%/backups/rgw.bats
+LONG_TESTS += %D%/backups/history_upgrade.bats %D%/backups/scheduled_faults.bats %D%/backups/rgw.bats
 LONG_TESTS += %D%/disks/discard.bats
 # Suspension to disk.
 TESTS += %D%/suspend/suspend.bats

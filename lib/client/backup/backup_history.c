@@ -4,7 +4,6 @@
 #include "lib/client/backup/backup_schedule.h"
 #include "lib/client/vm/owner_memory.h"
 #include "lib/crypto/entropy.h"
-#include "lib/protocol/disk/backup_lineage.h"
 
 enum { PLACES_LEVEL = 9 };
 
@@ -32,7 +31,8 @@ static enum status keys_write(const struct owned_vm *vm, const Tccp__VmBackups *
                               struct view box, const char *directory, struct refusal *ret_refusal)
 {
     OWN(backup_destination) struct backup_destination destination = {.ca = {0}};
-    OWN(backup_location) struct backup_location location = {.store.replaces = true};
+    OWN(backup_location)
+    struct backup_location location = {.store = {.replaces = true, .is_impatient = true}};
     OWN(bytes) struct bytes list = {0};
     OWN(bytes) struct bytes file = {0};
     struct disk_keys keys = {.scope = {vm->scope.perimeter_id, vm->epoch ?: vm->scope.epoch},
@@ -53,16 +53,18 @@ static enum status keys_write(const struct owned_vm *vm, const Tccp__VmBackups *
                              ret_refusal);
 }
 
-static void keys_leave(const struct owned_vm *vm, const Tccp__VmBackups *status,
-                       ProtobufCBinaryData box, const char *directory)
+/* A bucket that has failed is not tried again for its next directory. */
+static void keys_leave(const struct owned_vm *vm, const Tccp__VmBackups *status, struct view box,
+                       const char *directory, struct view *failed)
 {
     struct refusal refusal;
     const enum status written =
-        box.len > 0 && backup_directory_is_of(directory, &vm->id)
-            ? keys_write(vm, status, protobuf_view(box), directory, &refusal)
+        box.size > 0 && !view_equal(box, *failed) && backup_directory_is_of(directory, &vm->id)
+            ? keys_write(vm, status, box, directory, &refusal)
             : STATUS_OK;
 
     if (written != STATUS_OK) {
+        *failed = box;
         client_warn(vm->client, "backup-keys-not-written",
                     "new administrators need the coordinator to open the backups of %s in an "
                     "earlier bucket, because their keys could not be written there: %s",
@@ -115,13 +117,16 @@ static void owners_follow(struct client_session *session, const struct owned_vm 
                           bool replaces_key)
 {
     const bool has_lost = owner_table_has_admin_not_in(&draft->shown, &draft->table);
+    struct view failed = {0};
 
     if (owner_table_has_admin_not_in(&draft->table, &draft->shown)) {
         for (size_t i = 0; i < before->n_earlier; i++) {
-            keys_leave(vm, before, before->earlier[i]->destination, before->earlier[i]->directory);
+            keys_leave(vm, before, protobuf_view(before->earlier[i]->destination),
+                       before->earlier[i]->directory, &failed);
         }
         if (before->n_kept > 0 && (has_lost || before->needs_destination)) {
-            keys_leave(vm, before, before->plan->destination, before->directory);
+            keys_leave(vm, before, protobuf_view(before->plan->destination), before->directory,
+                       &failed);
         }
         session_restart_timeout(session);
     }

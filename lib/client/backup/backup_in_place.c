@@ -56,8 +56,7 @@ static const char *obstacle_of(const struct backup_chain *chain)
     for (size_t i = 0; i < catalog->count; i++) {
         const struct backup_entry *entry = &catalog->entries[i];
 
-        if (entry->time_s == chain->manifests[0]->time_s && !entry->is_recorded &&
-            entry->place != 0) {
+        if (entry->time_s == chain->manifests[0]->time_s && !entry->record && entry->place != 0) {
             return "the coordinator has no record of it, or of its directory";
         }
     }

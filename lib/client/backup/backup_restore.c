@@ -70,30 +70,28 @@ enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s
                                  struct backup_chain *chain)
 {
     const struct client_context *client = catalog->client;
-    bool is_listed = time_s == 0;
     struct refusal refusal;
 
     chain->catalog = catalog;
-    for (size_t i = 0; i < catalog->count; i++) {
-        is_listed |= catalog->entries[i].time_s == time_s;
-    }
-    if (!is_listed) {
-        return client_fail(
-            client, EXIT_NOT_FOUND, "`tccpctl vm backup list` shows those that it has",
-            "%s has no backup %s", catalog->query->word, backup_name_of(time_s).text);
-    }
-    do {
+    CLIENT_TRY(backup_catalog_select(catalog, time_s, &chain->manifests[chain->count++]));
+    while ((time_s = chain->manifests[chain->count - 1]->base_s) != 0) {
         if (chain->count == ARRAY_SIZE(chain->manifests)) {
             return client_fail_status(client, "follow the backup's chain", STATUS_TOO_LARGE);
         }
-        CLIENT_TRY(backup_catalog_load(catalog, time_s, &chain->manifests[chain->count]));
-        time_s = chain->manifests[chain->count++]->base_s;
-    } while (time_s != 0);
+        CLIENT_TRY(backup_catalog_load(catalog, time_s, &chain->manifests[chain->count++]));
+    }
+    if (catalog->maker != &catalog->vm) {
+        client_alert(client, "backup-before-rekey",
+                     "this backup is from before `vm rekey`, so a former administrator who can "
+                     "write to its directory could have replaced it");
+    }
     if (!is_meant(catalog, chain->manifests[0])) {
-        return client_fail(client, EXIT_UNTRUSTED, "if you mean that VM, name it by its id",
-                           "%s holds the backups of %s, and not of %s",
-                           backup_location_show(&catalog->location, catalog->directory.text).text,
-                           chain->manifests[0]->name, catalog->query->word);
+        return client_fail(
+            client, EXIT_UNTRUSTED, "if you mean that VM, name it by its id",
+            "%s holds the backups of %s, and not of %s",
+            backup_location_show(&catalog->directories.location, catalog->directories.path.text)
+                .text,
+            chain->manifests[0]->name, catalog->query->word);
     }
     return client_check_either(
         client, "read the VM's settings",
@@ -121,8 +119,8 @@ static enum status hashed_append(void *argument, struct view data)
 static enum exit_code blob_download(struct backup_catalog *catalog, const struct image_work *work,
                                     const struct image_blob *blob, int fd, bool *ret_is_missing)
 {
-    const struct phrase path =
-        backup_catalog_path(catalog, BACKUP_IMAGE_DIRECTORY, hex_digest(&blob->digest).text);
+    const struct phrase path = backup_directories_path(
+        &catalog->directories, BACKUP_IMAGE_DIRECTORY, hex_digest(&blob->digest).text);
     struct hashed_file file = {.fd = fd};
     struct refusal refusal;
     struct digest digest;
@@ -130,7 +128,7 @@ static enum exit_code blob_download(struct backup_catalog *catalog, const struct
 
     sha256_init(&file.hash);
     status = fd < 0 ? STATUS_IO
-                    : backup_location_get(&catalog->location, path.text,
+                    : backup_location_get(&catalog->directories.location, path.text,
                                           &(struct object_sink){blob->size, hashed_append, &file},
                                           &refusal);
     if (fd < 0 || file.error != 0) {
@@ -143,7 +141,7 @@ static enum exit_code blob_download(struct backup_catalog *catalog, const struct
     }
     digest = sha256_final(&file.hash);
     return backup_location_report_file(
-        &catalog->location, path.text,
+        &catalog->directories.location, path.text,
         status == STATUS_OK && !digest_equal(&digest, &blob->digest) ? STATUS_UNTRUSTED : status,
         &refusal);
 }
@@ -247,14 +245,15 @@ static enum exit_code part_check(struct disk_download *download, enum status sta
         return client_fail_errno(download->catalog->client, "write", download->work->folder);
     }
     return backup_location_report_file(
-        &download->catalog->location,
-        backup_catalog_path(download->catalog, download->part.text, "").text, status, refusal);
+        &download->catalog->directories.location,
+        backup_directories_path(&download->catalog->directories, download->part.text, "").text,
+        status, refusal);
 }
 
 static enum exit_code archive_unpack(struct disk_download *download, const struct digest *disk,
                                      uint64_t time_s, const Tccp__VmBackupArchive *archive)
 {
-    struct backup_location *location = &download->catalog->location;
+    struct backup_location *location = &download->catalog->directories.location;
     const struct backup_name name = backup_archive_name(time_s, disk);
     struct refusal refusal = {0};
     struct sha256 checksums;
@@ -265,7 +264,7 @@ static enum exit_code archive_unpack(struct disk_download *download, const struc
         const struct backup_name part = backup_part_name(name.text, i);
         struct view bytes = {0};
         enum status status = backup_location_read(
-            location, backup_catalog_path(download->catalog, part.text, "").text,
+            location, backup_directories_path(&download->catalog->directories, part.text, "").text,
             &download->buffers[i % 2], &bytes, &refusal);
 
         CLIENT_TRY(part_check(download, background_wait(&download->unpacking), &refusal));
@@ -289,7 +288,9 @@ static enum exit_code archive_unpack(struct disk_download *download, const struc
     meter_end(&download->meter);
     return backup_location_report_file(
         location,
-        phrase_of("%s.*", backup_catalog_path(download->catalog, name.text, "").text).text,
+        phrase_of("%s.*",
+                  backup_directories_path(&download->catalog->directories, name.text, "").text)
+            .text,
         STATUS_UNTRUSTED, &refusal);
 }
 

@@ -38,12 +38,23 @@ static enum exit_code status_ask(struct client_session *session, const struct di
                : client_fail_status(session_context(session), what, STATUS_MALFORMED);
 }
 
-enum exit_code backup_store_open(struct client_session *session, struct backup_location *location)
+enum exit_code backup_sealed_open(struct client_session *session,
+                                  const struct backup_lineage *lineage, struct view box,
+                                  struct backup_location *location)
 {
+    const struct client_context *client = session_context(session);
+    OWN(backup_destination) struct backup_destination destination = {.ca = {0}};
+
+    if (box.size > 0) {
+        CLIENT_TRY(client_check(client, "open the destination of the backups",
+                                backup_lineage_open_destination(lineage, box, &destination)));
+        return backup_location_open_bucket(client, &destination, location);
+    }
+    session_restart_timeout(session);
     CLIENT_TRY(store_client_open(session, &location->store));
     return location->store.objects
                ? EXIT_DONE
-               : client_fail(session_context(session), EXIT_FAILED,
+               : client_fail(client, EXIT_FAILED,
                              "ask the operator to configure the same image store on all members",
                              "the backups are in the image store, but the leader names none");
 }
@@ -57,16 +68,12 @@ enum exit_code backup_status_ask(struct client_session *session, const struct di
 enum exit_code backup_plan_open(struct client_session *session, const struct owned_vm *vm,
                                 const Tccp__VmBackups *status, struct backup_location *location)
 {
-    const struct client_context *client = session_context(session);
-    OWN(backup_destination) struct backup_destination destination = {.ca = {0}};
+    OWN(backup_lineage) struct backup_lineage lineage = {0};
 
-    if (status->plan->destination.len == 0) {
-        return backup_store_open(session, location);
-    }
-    CLIENT_TRY(client_check(client, "open the destination of the backups",
-                            backup_destination_open(protobuf_view(status->plan->destination),
-                                                    vm->secret.key, &vm->id, &destination)));
-    return backup_location_open_bucket(client, &destination, location);
+    CLIENT_TRY(client_check(session_context(session), "open the destination of the backups",
+                            backup_lineage_open((struct view){0}, &vm->id, &vm->secret, &lineage)));
+    return backup_sealed_open(session, &lineage, protobuf_view(status->plan->destination),
+                              location);
 }
 
 struct phrase backup_problem_hint(const struct client_context *client, const char *name,
@@ -99,13 +106,13 @@ struct phrase backup_problem_hint(const struct client_context *client, const cha
 /* --- the plan --- */
 
 enum exit_code backup_schedule_forget(struct client_session *session, const struct digest *vm,
-                                      struct view earlier_place)
+                                      struct view place)
 {
     Tccp__VmBackupSchedule request = TCCP__VM_BACKUP_SCHEDULE__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     request.vm = protobuf_data(digest_view(vm));
-    request.forgotten_place = protobuf_data(earlier_place);
+    request.forgotten_place = protobuf_data(place);
     return session_ask(session, SESSION_CHANGE, "forget the backups",
                        ADMIN_REQUEST(vm_backup_schedule, &request), &response);
 }

@@ -5,14 +5,17 @@
 
 #include "lib/client/backup/backup_location.h"
 #include "lib/client/vm/vm_owner.h"
+#include "lib/protocol/disk/backup_lineage.h"
 
 enum { BACKUP_KEEP_DEFAULT = 14, BACKUP_FULL_EVERY_DEFAULT = 14 };
 
 /* The answer is in (*ret_response)->vm_backups, which the caller frees in either case. */
 enum exit_code backup_status_ask(struct client_session *session, const struct digest *vm,
                                  Tccp__AdminResponse **ret_response);
-/* Opens the image store, and fails if there is none. */
-enum exit_code backup_store_open(struct client_session *session, struct backup_location *location);
+/* Opens a sealed destination, or the image store if the box is empty. */
+enum exit_code backup_sealed_open(struct client_session *session,
+                                  const struct backup_lineage *lineage, struct view box,
+                                  struct backup_location *location);
 /* Opens the destination of a VM that has a plan. */
 enum exit_code backup_plan_open(struct client_session *session, const struct owned_vm *vm,
                                 const Tccp__VmBackups *status, struct backup_location *location);
@@ -48,10 +51,10 @@ enum exit_code backup_plan_change(const struct client_context *client,
                                   const struct schedule_change *change, Tccp__VmBackupPlan *plan);
 enum exit_code backup_schedule_set(struct client_session *session, const struct owned_vm *vm,
                                    const struct schedule_change *change);
-/* The coordinator forgets the plan and the list of backups, or only an earlier place if one is
- * named. Their files stay. */
+/* The coordinator forgets the plan and the list of backups, or only those at the destination with
+ * the id `place`. Their files stay. */
 enum exit_code backup_schedule_forget(struct client_session *session, const struct digest *vm,
-                                      struct view earlier_place);
+                                      struct view place);
 
 /* A VM without a plan gets one for the image store, which makes backups only on request. After a
  * wait, the new backup is the last one in *ret_response. */

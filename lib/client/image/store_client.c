@@ -6,7 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { PATIENCE_S = 60, PATH_SIZE = sizeof(struct object_path) + OBJECT_NAME_SIZE };
+enum {
+    PATIENCE_S = 60,
+    SHORT_PATIENCE_S = 4,
+    PATH_SIZE = sizeof(struct object_path) + OBJECT_NAME_SIZE
+};
 
 void store_client_free(struct store_client *store)
 {
@@ -53,9 +57,11 @@ static bool renew_login(void *argument)
 
 enum status store_client_connect(struct store_client *store)
 {
+    const unsigned patience_s = store->is_impatient ? SHORT_PATIENCE_S : PATIENCE_S;
+
     return objects_open(&(struct objects_config){.store = &store->config,
                                                  .ca = bytes_view(&store->ca),
-                                                 .patience_s = PATIENCE_S,
+                                                 .patience_s = patience_s,
                                                  .replaces = store->replaces,
                                                  .holds_backups = !store->session,
                                                  .on_progress = on_progress,

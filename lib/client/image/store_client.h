@@ -12,7 +12,8 @@ struct store_client {
     const struct client_context *client;
     struct client_session *session;
     bool nodes_have_login;
-    bool replaces; /* Uploads overwrite what the store has. */
+    bool replaces;     /* Uploads overwrite what the store has. */
+    bool is_impatient; /* A store that does not answer costs only a few seconds. */
     struct image_store config;
     struct digest customer;
     struct bytes ca;
@@ -24,7 +25,7 @@ void store_client_free(struct store_client *store);
 DEFINE_OWN_VALUE(store_client, store_client_free)
 
 /* Asks the coordinator, and succeeds also if it names no store. *store is zeroes apart from
- * `replaces`, and has to be freed in either case. */
+ * `replaces` and `is_impatient`, and has to be freed in either case. */
 enum exit_code store_client_open(struct client_session *session, struct store_client *store);
 
 /* Instead, for an owner's own bucket. The caller has set `client`, `config` and `ca`. */

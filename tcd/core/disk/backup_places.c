@@ -58,23 +58,28 @@ static bool is_in_use(const struct vm_backups *backups, uint32_t number)
     return holds_kept(backups, number);
 }
 
-/* Its files stay at the destination. */
-static void earlier_forget(struct vm_backups *backups, struct backup_place *place)
+/* Their files stay at the destination. */
+static void entries_forget(struct vm_backups *backups, uint32_t number)
 {
     unsigned kept_count = 0, expired_count = 0;
 
     for (unsigned i = 0; i < backups->kept_count; i++) {
-        if (backups->kept[i].place != place->number) {
+        if (backups->kept[i].place != number) {
             backups->kept[kept_count++] = backups->kept[i];
         }
     }
     for (unsigned i = 0; i < backups->expired_count; i++) {
-        if (backups->expired[i].place != place->number) {
+        if (backups->expired[i].place != number) {
             backups->expired[expired_count++] = backups->expired[i];
         }
     }
     backups->kept_count = kept_count;
     backups->expired_count = expired_count;
+}
+
+static void earlier_forget(struct vm_backups *backups, struct backup_place *place)
+{
+    entries_forget(backups, place->number);
     bytes_free(&place->destination);
     backups->earlier_count--;
     memmove(place, place + 1,
@@ -245,12 +250,23 @@ void backup_places_set(struct registry *registry, struct vm *vm, const struct co
     earlier_renew(backups);
 }
 
-void backup_places_forget(struct vm_backups *backups, const struct digest *id)
+/* The plan outlives the present place's backups while it lists others, but makes no more. */
+void backup_places_forget(struct registry *registry, struct vm *vm, const struct digest *id)
 {
+    struct vm_backups *backups = &vm->backups;
+
     for (unsigned i = backups->earlier_count; i-- > 0;) {
         if (digest_equal(&backups->earlier[i].id, id)) {
             earlier_forget(backups, &backups->earlier[i]);
         }
+    }
+    if (digest_equal(&backups->plan.place, id) && backups->earlier_count == 0) {
+        vm_backups_drop(registry, vm);
+    } else if (digest_equal(&backups->plan.place, id)) {
+        entries_forget(backups, backups->place);
+        vm_backups_end_chain(vm);
+        backups->plan.interval_s = backups->plan.offset_s = 0;
+        backups->answered = backups->requested;
     }
 }
 

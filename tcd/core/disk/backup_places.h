@@ -31,7 +31,7 @@ const struct expired_backup *backup_places_next_removal(const struct vm *vm);
 enum refusal_code backup_places_check(struct registry *registry, const struct vm *vm,
                                       const struct command *command);
 void backup_places_set(struct registry *registry, struct vm *vm, const struct command *command);
-void backup_places_forget(struct vm_backups *backups, const struct digest *id);
+void backup_places_forget(struct registry *registry, struct vm *vm, const struct digest *id);
 /* Its part of VM_BACKUP_BEGUN, before the attempt exists. */
 enum refusal_code backup_places_begin(struct registry *registry, struct vm *vm,
                                       const struct command *command);

@@ -271,7 +271,7 @@ enum refusal_code vm_backups_schedule(struct registry *registry, const struct co
 
     TRY_VERDICT(disks_check_owner(registry, vm, command));
     if (!digest_is_zero(&command->backup.forgotten_place)) {
-        backup_places_forget(backups, &command->backup.forgotten_place);
+        backup_places_forget(registry, vm, &command->backup.forgotten_place);
     } else if (command->backup.plan.keep == 0) {
         vm_backups_drop(registry, vm);
     } else {

@@ -224,3 +224,30 @@ TEST(a_full_list_of_places_forgets_the_oldest)
     assert_int_equal(backups()->expired_count, 0);
     assert_true(view_equal(bytes_view(&backups()->earlier[0].destination), view_string("a")));
 }
+
+TEST(forgetting_the_present_destination_keeps_the_others_and_ends_the_attempt)
+{
+    struct command forget;
+
+    run_scheduled("first", MANY);
+    back_up();
+    assert_done(schedule_of("second", MANY));
+    back_up();
+    assert_done(BACKUP(REQUESTED));
+    attempt_cut();
+    forget = BACKUP(SCHEDULED);
+    forget.backup.plan = (struct backup_plan){0};
+    forget.backup.forgotten_place = fixture_digest("second", 0);
+    assert_done(forget);
+    fixture_restore(&fixture);
+    assert_int_equal(backups()->kept_count, 1);
+    assert_int_equal(backups()->plan.interval_s, 0);
+    assert_int_equal(backups()->requested, backups()->answered);
+    assert_true(backups()->attempt.is_interrupted);
+
+    forget.backup.forgotten_place = fixture_digest("first", 0);
+    assert_done(forget);
+    forget.backup.forgotten_place = fixture_digest("second", 0);
+    assert_done(forget);
+    assert_false(vm_backups_are_planned(vm()));
+}
