@@ -226,16 +226,20 @@ static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, st
     OWN(message) Tccp__VmBackupManifest *manifest = NULL;
     struct backup_directories *directories = &catalog->directories;
     struct backup_entry *entry = &catalog->entries[index];
+    const bool is_unlisted = directories->at[entry->place].is_unlisted;
+    const bool can_list = !is_unlisted && !backup_directories_is_others(directories, entry->place);
     Tccp__VmBackupEntry shown = {.time_s = entry->time_s};
     enum status status = STATUS_OK;
     const char *state = "stored";
     struct refusal refusal;
     struct value *row;
 
+    if (can_list || !entry->record) {
+        CLI_TRY(backup_directories_enter(directories, entry->place));
+    }
     if (entry->record) {
         shown = *entry->record;
     } else {
-        CLI_TRY(backup_directories_enter(directories, entry->place));
         status = backup_catalog_read(catalog, entry->time_s, &manifest, &refusal);
     }
     if (status == STATUS_REFUSED || status == STATUS_CLOSED) {
@@ -255,6 +259,11 @@ static enum exit_code entry_add(struct backup_catalog *catalog, size_t index, st
         value_set(row, "size", value_null());
     } else if (entry->is_missing || shown.is_damaged) {
         state = entry->is_missing ? "missing" : "damaged";
+    } else if (is_unlisted) {
+        state = "unchecked";
+    } else if (can_list &&
+               !backup_directories_hold(directories, entry->time_s, shown.stored_size)) {
+        state = "damaged";
     } else if (!shown.is_full && !base_is_whole(catalog, index, manifest)) {
         state = "broken";
     } else {
@@ -505,8 +514,9 @@ const struct cli_command vm_incremental_commands[] = {
     {"vm", "backup list", "[NAME|ID]", 0, 1, "list a VM's backups",
      "Without a name, the command lists the VMs that have backups in your part of the image store, "
      "or in the bucket that --from names. That includes deleted VMs.\n"
-     "A backup's state is stored, missing, incomplete, damaged, or broken if it continues one that "
-     "is not stored. Only `vm backup verify` shows "
+     "A backup's state is stored, missing, incomplete, damaged, broken if it continues one that "
+     "is not stored, or unchecked if its destination does not answer. Only `vm backup verify` "
+     "shows "
      "that a stored one can be restored. SIZE does not count the VM's image.\n"
      "KEPT AS says why a backup stays: last, daily, weekly or monthly by the schedule; last-good, "
      "because no later one is authenticated and undamaged; base of a kept increment; or dropped by "

@@ -104,6 +104,39 @@ enum exit_code backup_directories_list(struct backup_directories *directories, s
     return EXIT_DONE;
 }
 
+struct backup_sizes {
+    uint64_t manifest, parts;
+};
+
+static enum status size_add(void *argument, const struct object_entry *entry)
+{
+    struct backup_sizes *sizes = argument;
+
+    if (strcmp(entry->name, BACKUP_MANIFEST_FILE) == 0) {
+        sizes->manifest = entry->size;
+    } else {
+        sizes->parts += entry->size;
+    }
+    return STATUS_OK;
+}
+
+bool backup_directories_hold(struct backup_directories *directories, uint64_t time_s,
+                             uint64_t stored_size)
+{
+    const struct phrase path =
+        backup_directories_path(directories, backup_name_of(time_s).text, "");
+    struct backup_sizes sizes = {0};
+    struct object_list list = {.visit = size_add, .argument = &sizes};
+    struct refusal refusal;
+
+    if (backup_location_list(&directories->location, path.text, &list, &refusal) != STATUS_OK) {
+        return true;
+    }
+    /* The coordinator's size of an authenticated backup includes its manifest. */
+    return sizes.manifest > 0 &&
+           (sizes.parts >= stored_size || sizes.parts + sizes.manifest == stored_size);
+}
+
 /* --- searching --- */
 
 /* The directory of all VMs at the destination that is open. */

@@ -66,6 +66,10 @@ enum exit_code backup_directories_enter(struct backup_directories *directories, 
 /* Enters a directory and lists it, or sets is_unlisted with a warning. */
 enum exit_code backup_directories_list(struct backup_directories *directories, size_t index,
                                        bool is_impatient, struct object_list *list);
+/* Whether the directory that was entered has the manifest and all parts of a backup, by their
+ * sizes. A destination that refuses the listing counts as having them. */
+bool backup_directories_hold(struct backup_directories *directories, uint64_t time_s,
+                             uint64_t stored_size);
 /* In the image store, only the owner whose directory it is may list it or delete from it. */
 bool backup_directories_is_others(const struct backup_directories *directories, size_t index);
 /* The path of a file in the directory that was entered. `name` may be empty. */

@@ -228,7 +228,7 @@ directory_at() {
     [[ $output != *'not available'* ]]
     began=$SECONDS
     run -0 customer vm backup list far
-    [[ $output == *'cannot be listed'*stored*stored* ]]
+    [[ $output == *'cannot be listed'*unchecked*stored* ]]
     run -0 customer vm owner add far bob2.key.pub --role admin
     [[ $output == *'could not be written'* ]]
     [ $((SECONDS - began)) -lt 45 ]

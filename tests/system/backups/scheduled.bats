@@ -112,6 +112,7 @@ vm_is_used_during_the_upload() {
     mv "${parts[1]}" aside
     refused_for "${parts[1]}"
     [[ $output == *missing* ]]
+    listed_are state 'damaged broken'
     mv "${parts[0]}" "${parts[1]}"
     mv aside "${parts[0]}"
     refused_for "${parts[0]}"

@@ -117,6 +117,13 @@ class Backups:
         if found not in allowed:
             raise Failure(f"the backup {backup} of {vm} gives {user} {found}, but must give one of {allowed}")
 
+    def newest_in_bucket(self, vm: str) -> str:
+        """After a rekey or a recovery, the present bucket may have no backup of the VM yet."""
+        url = self.cloud.customer(f"vm backup schedule {self.ids[vm]}")["destination"]
+        listed = self.cloud.customer(f"vm backup list {self.ids[vm]}")
+        names = [each["backup"] for each in listed if each["state"] == "stored" and url.endswith(each["directory"])]
+        return str(names[-1]) if names else self.create(vm)
+
     def check(self, vm: str) -> None:
         stored = self.stored(vm)
         if vm in self.latest and not any(backup >= self.latest[vm] for backup in stored):
@@ -125,4 +132,4 @@ class Backups:
             for backup in stored:
                 self.check_restore(vm, backup, user, "")
             if stored and self.cloud.kind != "closed":
-                self.check_restore(vm, stored[-1], user, f"--from {self.bucket_options(vm)}")
+                self.check_restore(vm, self.newest_in_bucket(vm), user, f"--from {self.bucket_options(vm)}")
