@@ -79,9 +79,11 @@ enum exit_code apply_schedule_announce(const struct cli *cli, struct client_sess
 
     if (survey->lacks_destination) {
         client_alert(&cli->client, "backups-stopped",
-                     "the backups of %s have stopped, because an administrator was removed: name "
-                     "the destination in backup-to, for a bucket with a new login",
-                     survey->file->name);
+                     "the backups of %s have stopped, because an administrator was removed: %s",
+                     survey->file->name,
+                     survey->file->schedule.bucket
+                         ? "revoke the bucket's login, and put a new one into backup-login-file"
+                         : "name the destination in backup-to, for a bucket with a new login");
     }
     if (!survey->difference.schedule) {
         return EXIT_DONE;

@@ -93,6 +93,9 @@ enum exit_code cli_identity_key(const struct cli *cli, const struct private_key 
 void cli_hold_events(struct cli *cli);
 void cli_release_events(const struct cli *cli);
 
+/* Until it is set to NULL, Ctrl-C prints this hint in place of that of any single wait. */
+void cli_set_interrupt_hint(const char *hint);
+
 /* While an OWN(interruptions) variable lives, SIGINT, SIGTERM and SIGHUP cancel the library's work,
  * which cleans up. They end the program afterwards. An ignored signal (nohup) stays ignored. */
 struct interruptions {

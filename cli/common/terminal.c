@@ -30,7 +30,7 @@ static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
 
 /* What on_interrupt() prints. The text grows only while the signals are blocked. */
 static const struct writer *volatile held_text;
-static const char *volatile interrupt_hint;
+static const char *volatile interrupt_hint, *volatile command_hint;
 
 static void say(const char *text)
 {
@@ -50,12 +50,14 @@ static void message_print(const char *before, const char *text, const char *afte
 
 static void on_interrupt(int number)
 {
+    const char *hint = command_hint ? command_hint : interrupt_hint;
+
     if (held_text) {
         (void)!write(STDERR_FILENO, held_text->data, held_text->size);
     }
-    if (number == SIGINT && interrupt_hint) {
+    if (number == SIGINT && hint) {
         say("\ntccpctl: interrupted\nhint: ");
-        say(interrupt_hint);
+        say(hint);
         say("\n");
     }
     (void)signal(number, SIG_DFL);
@@ -72,6 +74,12 @@ static void signals_catch(void)
             (void)signal(signals[i], on_interrupt);
         }
     }
+}
+
+void cli_set_interrupt_hint(const char *hint)
+{
+    command_hint = hint;
+    signals_catch();
 }
 
 static struct cli *terminal_of(const struct cli *cli)

@@ -102,7 +102,10 @@ static enum exit_code row_carry(const struct cli *cli, const struct vm_field *fi
                      spec->settings.name, vm_extras_show_owners(spec).text);
     } else if (field->type == VM_FIELD_SCHEDULE) {
         spec->schedule = extras->schedule;
-        note(cli, "%s gets the schedule of backups of its source", spec->settings.name);
+        /* Without the bucket's login, the launch warns instead. */
+        if (!spec->schedule.has_bucket || spec->schedule.bucket) {
+            note(cli, "%s gets the schedule of backups of its source", spec->settings.name);
+        }
     } else {
         for (unsigned i = 0; i < spec->labels.count; i++) {
             if (vm_labels_put(&extras->labels, &spec->labels.items[i], &refusal) != STATUS_OK) {

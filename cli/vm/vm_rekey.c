@@ -103,13 +103,17 @@ static enum exit_code in_new_session(const struct cli *cli, struct rekey *rekey,
 static enum exit_code rekey_perform(const struct cli *cli, struct rekey *rekey)
 {
     const struct hex_short id = hex_short(digest_view(&rekey->old.id));
-    const enum exit_code exit_code = in_new_session(cli, rekey, rekey_run);
+    const struct phrase hint =
+        phrase_of("if `tccpctl vm get %s` shows an unfinished rekey, `tccpctl vm rekey %s` "
+                  "continues it, and --cancel goes back to the old VM",
+                  id.text, id.text);
+    enum exit_code exit_code;
 
+    cli_set_interrupt_hint(hint.text);
+    exit_code = in_new_session(cli, rekey, rekey_run);
+    cli_set_interrupt_hint(NULL);
     if (exit_code != EXIT_DONE) {
-        client_alert(&cli->client, "rekey-unfinished",
-                     "if `tccpctl vm get %s` shows an unfinished rekey, `tccpctl vm rekey %s` "
-                     "continues it, and --cancel goes back to the old VM",
-                     id.text, id.text);
+        client_alert(&cli->client, "rekey-unfinished", "%s", hint.text);
         return exit_code;
     }
     note(cli,

@@ -212,7 +212,7 @@ enum refusal_cause {
     X(REGISTRATION, "registration", FAILED, ASKER,                                                 \
       "the order or grant is for another registration", "")                                        \
     X(TOMBSTONE, "tombstone", FAILED, ASKER,                                                       \
-      "this VM was deleted; its ticket cannot be used again", "seal a new ticket")                 \
+      "this VM was deleted; its ticket cannot be used again", "launch a new VM, without --again")  \
     X(NO_PLACEMENT, "no-placement", FAILED, ASKER, "no node can run the VM",                       \
       "try again when there is such a node; if nodes only lack room, ask for less")                \
     X(LIMIT, "limit", FAILED, BUSY, "a limit of the coordinator is reached", "")                   \

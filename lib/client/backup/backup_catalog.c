@@ -2,6 +2,7 @@
 
 #include "lib/base/message.h"
 #include "lib/client/backup/backup_schedule.h"
+#include "lib/protocol/vm/rekey.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -371,18 +372,43 @@ static enum exit_code unplanned_open(struct backup_catalog *catalog)
     return exists ? EXIT_DONE : backup_launcher_confirm(catalog->query, &catalog->vm, is_contested);
 }
 
+/* The search continues among the caller's deleted VMs, but a shared VM may be what was meant. */
+static void shared_vm_suggest(const struct backup_query *query, const Tccp__VmsReply *vms)
+{
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = vms->vms[i];
+
+        if (strcmp(vm->name, query->word) == 0 && !vm_is_in(vm, WIRE_VM_DELETED)) {
+            client_alert(query->client, "shared-vm-not-meant",
+                         "%s has a VM %s; if you know that key and mean its VM, use --owner %s",
+                         listed_owner_text(vm_listed_owner(vm)).text, vm->name,
+                         hex_short(vm_listed_owner(vm).key_id).text);
+            return;
+        }
+    }
+}
+
 /* `status` stays NULL unless the word means a VM that exists. */
 static enum exit_code live_vm_open(struct backup_catalog *catalog)
 {
     const struct backup_query *query = catalog->query;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__VmStatus *listed;
+    struct digest old;
 
     CLIENT_TRY(vm_look_up_if_any(query->session, query->word, false, &response, &listed));
     if (!listed || vm_is_in(listed, WIRE_VM_DELETED)) {
+        if (response) {
+            shared_vm_suggest(query, response->vms);
+        }
         return EXIT_DONE;
     }
-    CLIENT_TRY(vm_owner_open(query->session, query->word, &catalog->vm));
+    /* The old VM has the backups until the last step of a rekey. */
+    if (listed->rekey_phase == REKEY_NEW_ACTIVE && message_digest(listed->rekey_peer, &old)) {
+        CLIENT_TRY(vm_owner_open_by_id(query->session, &old, &catalog->vm));
+    } else {
+        CLIENT_TRY(vm_owner_open(query->session, query->word, &catalog->vm));
+    }
     CLIENT_TRY(backup_status_ask(query->session, &catalog->vm.id, &catalog->status));
     return lineage_open(catalog, protobuf_view(catalog->status->vm_backups->predecessors));
 }

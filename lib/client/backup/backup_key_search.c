@@ -94,7 +94,10 @@ static enum exit_code failure_report(const struct backup_directories *directorie
     }
     return failure != STATUS_NOT_FOUND
                ? backup_location_report_file(location, path, failure, &refusal)
-               : client_fail(query->client, EXIT_NOT_FOUND, "", "%s holds no complete backup",
+               : client_fail(query->client, EXIT_NOT_FOUND,
+                             "if its VM was deleted during the first upload, remove that directory "
+                             "with the destination's own tools",
+                             "%s holds no complete backup",
                              backup_location_show(location, directories->path.text).text);
 }
 

@@ -35,6 +35,13 @@ static enum exit_code name_check(const struct launch_job *launch)
         /* An operator sees everybody's. */
         if (strcmp(vm->name, name) == 0 && !vm_is_in(vm, WIRE_VM_DELETED) &&
             view_equal(protobuf_view(vm->customer), digest_view(&customer))) {
+            if (!digest_is_zero(&launch->request->predecessor)) {
+                return client_fail(session_context(session), EXIT_FAILED,
+                                   "rename yours with `tccpctl vm policy set --name`, or let "
+                                   "another administrator rekey it",
+                                   "the rekeyed VM would become yours, but you have another %s",
+                                   name);
+            }
             refusal = refusal_make(REFUSAL_ALREADY_EXISTS, "a VM %s", name);
             return client_refuse(session_context(session), "launch the VM", &refusal);
         }

@@ -246,6 +246,11 @@ static void times_set(const struct registry *registry, struct vm_backups *backup
     if (backups->plan.interval_s == 0) {
         backups->planned_at_s = registry_now(registry).steady_s;
     }
+    /* Turning off a schedule that is blocked also drops the backup that waits for it. */
+    if (registry->level >= LEVEL_BACKUP_PLACES && plan.interval_s == 0 &&
+        backups->attempt.time_s == 0 && digest_is_zero(&backups->chosen_by)) {
+        backups->answered = backups->requested;
+    }
     plan.place = backups->plan.place;
     /* The change may be the remedy, so nothing waits for its next try. */
     backups->failed_at_s = 0;

@@ -123,11 +123,10 @@ delete() {
 @test "a launch that has not finished is reported until it is repeated" {
     local command
 
-    mv store/objects/bucket store/objects/away
-    touch store/objects/bucket
+    # shellcheck disable=SC2016  # for nginx
+    store_server_restart 'if ($uri ~ ^/bucket) { return 403; }'
     run -1 customer vm import plain --name half --carry schedule
-    rm store/objects/bucket
-    mv store/objects/away store/objects/bucket
+    store_server_restart
     run -0 customer vm get half
     [[ $output =~ has\ not\ finished:\ run\ \`tccpctl\ ([^\`]*) ]]
     read -ra command <<<"${BASH_REMATCH[1]}"

@@ -121,8 +121,21 @@ small_launch() {
     [[ $output == *"you become its first owner"* ]]
     [ "$(kept dave db)" = "$before" ]
     run -4 customer vm get db --owner dave
+    as_user dave vm owner add db bob.key.pub --role admin
+    run -4 as_user bob vm backup list db
+    [[ $output == *"use --owner"* ]]
     as_user dave vm backup verify db "$first"
     as_user dave vm backup create db --wait
+}
+
+@test "a rekey that would give the caller two VMs of one name is refused before anything stops" {
+    only_with_all
+    small_launch twin
+    as_user dave image seal small.raw --out daves --vcpu 1 --memory 32M --no-kernel-profile
+    as_user dave vm launch daves --name twin --wait
+    run -1 as_user dave vm rekey twin --owner carol --yes --grace 1s
+    [[ $output == *"--name"* ]]
+    vm_is twin running
 }
 
 # on_terminal ANSWER ARGUMENT...: carol's command, whose question gets that answer.
@@ -192,12 +205,15 @@ all_phases_were_hit() {
 
     only_with_all
     small_launch app
+    customer vm backup schedule app --keep 2
+    back_up app
     before=$(kept carol app)
     touch phases
     # The number of writes varies between runs, so one may end before the kills have reached its last steps.
     while [ $unharmed -lt 10 ]; do
         old=$(vm_id app)
         if killed_at "$count" carol vm rekey app --yes --grace 1s; then
+            [ -n "$(customer vm backup list app -o name)" ]
             recover_from "$count" "$old"
             count=$((count + ${TCCP_KILL_STEP:-5}))
         elif all_phases_were_hit; then

@@ -593,7 +593,7 @@ at_terminal() {
     twice start real --wait
     ctl carol vm stop real --force --wait
     twice delete real --yes
-    [[ $errors != *"new ticket"* ]]
+    [[ $errors != *"without --again"* ]]
     t carol vm delete never-there --if-needed
     expect 0
     t carol vm stop never-there --if-needed

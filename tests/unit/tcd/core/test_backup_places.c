@@ -174,6 +174,26 @@ TEST(a_new_administrator_makes_a_backup_due_but_a_viewer_does_not)
     assert_int_equal(backups()->earlier_count, 0);
 }
 
+TEST(turning_off_a_blocked_schedule_ends_its_problem)
+{
+    struct command off;
+
+    run_scheduled("bucket", MANY);
+    owners_set(FIXTURE_ALICE, OWNER_ADMIN, OWNER_ADMIN, OWNER_NONE);
+    back_up();
+    owners_set(FIXTURE_ALICE, OWNER_ADMIN, OWNER_NONE, OWNER_NONE);
+    assert_int_equal(
+        vm_backups_trouble(fixture.registry, vm(), registry_now(fixture.registry)).problem,
+        BACKUP_NEEDS_DESTINATION);
+    off = schedule_of(NULL, MANY);
+    off.backup.keeps_destination = true;
+    off.backup.plan.interval_s = 0;
+    assert_done(off);
+    assert_int_equal(
+        vm_backups_trouble(fixture.registry, vm(), registry_now(fixture.registry)).problem,
+        BACKUP_CURRENT);
+}
+
 TEST(a_new_login_also_serves_the_earlier_directory_in_its_bucket)
 {
     struct command renewal;
