@@ -154,6 +154,7 @@ enum exit_code settings_read(struct cli *cli)
     }
     cli->client.quiet = option_is_set(cli, "quiet");
     cli->client.owner = option_value(cli, "owner");
+    cli->client.aws_profile = environment_value("AWS_PROFILE");
     cli->client.verbose = option_is_set(cli, "verbose");
     cli->assume_yes = option_is_set(cli, "yes");
     cli->colorless = option_is_set(cli, "no-color") || environment_value("NO_COLOR");

@@ -5,7 +5,6 @@
 #include "lib/client/image/image_work.h"
 #include "lib/protocol/image/login_file.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* --- what the user names --- */
@@ -23,7 +22,7 @@ static enum exit_code login_load(const struct client_context *client, const char
     }
     CLIENT_TRY(file_load(client, path, LOGIN_FILE_SIZE_MAX, &file));
     if (plain_text_decode(bytes_view(&file), &text, &error) != STATUS_OK ||
-        login_file_parse((char *)text.data, getenv("AWS_PROFILE") ?: "", store, &error) !=
+        login_file_parse((char *)text.data, client->aws_profile ?: "", store, &error) !=
             STATUS_OK) {
         return client_fail_text(client, path, &error);
     }

@@ -98,6 +98,7 @@ struct client_context {
     /* Whose VMs and disks names refer to: a key id, a public key file or a user. NULL: the
      * caller's. */
     const char *owner;
+    const char *aws_profile; /* in a credentials file; NULL: the only or the default one */
     unsigned timeout_s;
     bool is_watched; /* A person follows the notes, so a wait also notes each new state. */
     bool quiet, verbose;
