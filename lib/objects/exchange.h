@@ -2,6 +2,7 @@
 #ifndef TCCP_OBJECTS_EXCHANGE_H
 #define TCCP_OBJECTS_EXCHANGE_H
 
+#include "lib/base/sha256.h"
 #include "lib/objects/objects.h"
 
 enum {
@@ -19,6 +20,7 @@ struct objects {
     enum objects_failure last_failure;
     size_t bucket_length; /* of the part of the store's URL that names an S3 bucket; 0: not known */
     bool is_versioned, needs_md5; /* as answers have shown */
+    struct digest last_directory; /* WebDAV: the SHA-256 of one that exists, or zeroes */
 };
 
 struct http_exchange {

@@ -181,6 +181,7 @@ enum status objects_remove_directory(struct objects *objects, const char *path,
     char directory[EXCHANGE_PATH_SIZE];
 
     (void)snprintf(directory, sizeof directory, "%s/", path);
+    objects->last_directory = (struct digest){{0}};
     return is_s3(objects) ? s3_remove_directory(objects, directory, ret_refusal)
                           : exchange_delete(objects, directory, NULL, ret_refusal);
 }

@@ -50,9 +50,18 @@ enum status webdav_put(struct objects *objects, const char *path,
                                 .source = source,
                                 .size = source->size,
                                 .final_size = exchange_final_size(objects, source)};
+    const char *slash = strrchr(path, '/');
+    const struct digest directory =
+        sha256((struct view){(const uint8_t *)path, slash ? (size_t)(slash - path) : 0});
+    const struct digest last = TAKE(objects->last_directory);
 
-    TRY(parents_make(objects, path, ret_refusal));
-    return exchange_demand(objects, &put, ret_refusal);
+    /* Each request costs the server a password hash, and a backup has many parts. */
+    if (!digest_equal(&directory, &last)) {
+        TRY(parents_make(objects, path, ret_refusal));
+    }
+    TRY(exchange_demand(objects, &put, ret_refusal));
+    objects->last_directory = directory;
+    return STATUS_OK;
 }
 
 /* A listing includes the directory itself, with or without its final slash. */
