@@ -434,6 +434,7 @@ static enum exit_code restore_run(struct cli *cli)
     CLI_TRY(chain_open(cli, name != NULL, &command));
     if (!setting_perimeter(cli)) {
         ASSERT(command.catalog.maker);
+        ASSERT(command.catalog.maker);
         request.perimeter_id = command.catalog.maker->scope.perimeter_id;
         note(cli, "the result is signed for the perimeter that made the backup; to import it into "
                   "another one, name that with --perimeter");

@@ -23,14 +23,17 @@ static void answer_unchanged(struct admin_call *call)
 static bool is_to_anchor(const struct admin_session *session, const struct owner_table *before,
                          const struct owner_table *after)
 {
-    struct audit_budget *budget = &session->admin->audit->anchored_removals;
+    struct audit_budget *budget;
     bool removes = false;
 
     for (unsigned i = 0; i < before->count; i++) {
         removes |= owner_table_find(after, &before->owners[i].key_id).role < before->owners[i].role;
     }
-    if (!removes ||
-        audit_budget_spent(budget, &session->key_id, time_wall_s()) >= ANCHORED_DAILY_COUNT_MAX) {
+    if (!removes) {
+        return false;
+    }
+    budget = &session->admin->audit->anchored_removals;
+    if (audit_budget_spent(budget, &session->key_id, time_wall_s()) >= ANCHORED_DAILY_COUNT_MAX) {
         return false;
     }
     audit_budget_spend(budget, &session->key_id, 1, time_wall_s());

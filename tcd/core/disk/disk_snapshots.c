@@ -283,7 +283,7 @@ static void list_remove(struct vm_snapshots *all, struct vm_snapshot *snapshot)
 
 static struct vm_snapshot *list_append(struct vm_snapshots *all, struct vm_snapshot snapshot)
 {
-    all->items = realloc(all->items, (all->count + 1) * sizeof snapshot);
+    all->items = reallocarray(all->items, all->count + 1, sizeof snapshot);
     ASSERT(all->items);
     all->items[all->count] = snapshot;
     return &all->items[all->count++];
@@ -559,6 +559,7 @@ static enum refusal_code check_attempt(struct registry *registry, const struct d
         return state_refuse(registry, REFUSAL_WRONG_STATE, "snapshot %" PRIu64 " is not wanted",
                             command->vm.snapshot_number);
     }
+    ASSERT(node);
     if (node != snapshot_taker(registry, disk) ||
         (node->id == wanted->taker) == (command->kind == COMMAND_SNAPSHOT_ASSIGNED)) {
         return state_refuse(registry, REFUSAL_REGISTRATION, "that is not for node %s now",

@@ -25,8 +25,8 @@ released() {
     programs=$release/build customer "$@"
 }
 
-# restores CLIENT COUNT [OPTION...]: it lists that many backups, and restores the newest, which is an increment.
-restores() {
+# chain_is_restored CLIENT COUNT [OPTION...]: it lists that many backups, and restores the newest, an increment.
+chain_is_restored() {
     [ "$("$1" vm backup list db "${@:3}" -o json | jq 'map(select(.state == "stored")) | length')" = "$2" ]
     [ "$("$1" vm backup verify db "${@:3}" -o json | jq .chain)" = 2 ]
     rm -rf restored plain
@@ -40,8 +40,8 @@ restores() {
     released vm backup schedule db --off --to "${bucket[@]}"
     released vm backup create db --wait
     released vm backup create db --wait
-    restores customer 2
-    restores customer 2 --from "${bucket[@]}"
+    chain_is_restored customer 2
+    chain_is_restored customer 2 --from "${bucket[@]}"
 
     released vm stop db --force --wait
     process_end n1
@@ -51,7 +51,7 @@ restores() {
     perimeter_start n1
     eventually 60 tc1 -- level_is_final
     eventually 60 n1 tc1 -- perimeter_node_serves n1
-    restores customer 2
+    chain_is_restored customer 2
 }
 
 @test "the release's client opens an authenticated chain" {
@@ -59,8 +59,8 @@ restores() {
     [ "$(back_up db)" = full ]
     [ "$(back_up db)" = increment ]
     jq -e .authenticated made.json
-    restores released 4
-    restores released 4 --from "${bucket[@]}"
+    chain_is_restored released 4
+    chain_is_restored released 4 --from "${bucket[@]}"
 }
 
 @test "the release's client opens a chain in a secret directory" {
@@ -71,6 +71,6 @@ restores() {
     [ "$(back_up db)" = full ]
     [ "$(back_up db)" = increment ]
     [[ $(schedule db .destination) == */bucket/*-*/db.* ]]
-    restores released 2
-    restores released 2 --from "$(schedule db .destination)" "${bucket[@]:1}"
+    chain_is_restored released 2
+    chain_is_restored released 2 --from "$(schedule db .destination)" "${bucket[@]:1}"
 }

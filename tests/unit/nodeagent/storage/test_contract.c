@@ -541,9 +541,10 @@ static char backup_letter(const struct backup_reading *reading)
 {
     char letter;
 
-    return disk_reader_read(reading->reader, STORE_FILE_DATA, FAR_OFFSET, &letter, 1) == STATUS_OK
-               ? letter
-               : '\0';
+    if (disk_reader_read(reading->reader, STORE_FILE_DATA, FAR_OFFSET, &letter, 1) != STATUS_OK) {
+        return '\0';
+    }
+    return letter;
 }
 
 static void thin_take(uint64_t number)

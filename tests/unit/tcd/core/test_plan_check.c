@@ -80,4 +80,5 @@ TEST(only_an_owner_stops_an_ephemeral_vm_whose_start_has_failed)
     fixture.registry->level = LEVEL_FAILED_STARTS;
     assert_verdict_as(FIXTURE_ALICE, OF_VM(COMMAND_VM_STOP_REQUESTED), "none");
     assert_state("stopped");
+    fixture.registry->level = LEVEL_LATEST; /* The state has fields of that level. */
 }
