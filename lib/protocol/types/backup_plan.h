@@ -65,7 +65,8 @@ struct backup_plan {
 /* About how many backups the plan keeps. A period without a full backup costs its increments. */
 static inline uint64_t backup_plan_size(const struct backup_plan *plan)
 {
-    static const uint32_t lengths_s[BACKUP_PERIOD_COUNT] = {86400, 7 * 86400, 31 * 86400};
+    static const uint64_t lengths_s[BACKUP_PERIOD_COUNT] = {86400, UINT64_C(7) * 86400,
+                                                            UINT64_C(31) * 86400};
     uint64_t size = plan->keep;
 
     for (enum backup_period period = 0; period < BACKUP_PERIOD_COUNT; period++) {
