@@ -135,7 +135,7 @@ small_launch() {
     as_user dave vm launch daves --name twin --wait
     run -1 as_user dave vm rekey twin --owner carol --yes --grace 1s
     [[ $output == *"--name"* ]]
-    vm_is twin running
+    [ "$(customer vm get twin -o json | jq -r .state)" = running ]
 }
 
 # on_terminal ANSWER ARGUMENT...: carol's command, whose question gets that answer.
