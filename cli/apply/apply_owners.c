@@ -227,9 +227,17 @@ static void change_add(const struct apply_survey *survey, const struct digest *k
     value_set_string(row, "from", owner_role_name(from));
     value_set_string(row, "to", owner_role_name(to));
     value_add(list, row);
-    writer_format(text, "%s%s%s%s%skey %s %s the role %s", text->size > 0 ? "; " : "", user ?: "",
-                  user ? ", " : "", file ?: "", file ? ", " : "",
-                  hex_short(digest_view(key_id)).text, to == OWNER_NONE ? "loses" : "gets",
+    if (text->size > 0) {
+        writer_format(text, "; ");
+    }
+    if (user) {
+        writer_format(text, "%s, ", user);
+    }
+    if (file) {
+        writer_format(text, "%s, ", file);
+    }
+    writer_format(text, "key %s %s the role %s", hex_short(digest_view(key_id)).text,
+                  to == OWNER_NONE ? "loses" : "gets",
                   owner_role_name(to == OWNER_NONE ? from : to));
 }
 

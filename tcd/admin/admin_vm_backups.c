@@ -78,7 +78,9 @@ static void schedule_describe(const struct admin *admin, const struct vm *vm,
     const struct backup_trouble trouble = vm_backups_trouble(admin_registry(admin), vm, now);
     const uint64_t due_s = vm_backups_due_s(vm, now);
 
-    reply->due_s = due_s == BACKUP_NEVER ? 0 : due_s ?: now.date_s;
+    if (due_s != BACKUP_NEVER) {
+        reply->due_s = due_s ?: now.date_s;
+    }
     reply->overdue = vm_backups_are_overdue(vm, now);
     reply->problem = trouble.problem;
     reply->problem_detail = protobuf_string(trouble.detail);

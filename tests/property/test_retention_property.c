@@ -231,7 +231,7 @@ TEST(whatever_the_date_and_the_bytes_the_last_good_backup_stays_and_none_expires
     for_each_seed(hostile_play);
 }
 
-/* The date races or stands still, and the dailies still cover their days of real time. */
+/* Daily backups cover their days of real time, even if the date is too fast or frozen. */
 static void dailies_play(struct run *run)
 {
     const uint64_t step_s = 6 * HOUR_S, date_step_s = draw(run, 2) ? 0 : draw(run, 9 * DAY_S);

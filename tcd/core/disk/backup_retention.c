@@ -41,7 +41,8 @@ static uint64_t period_number(enum backup_period period, uint64_t date_s)
     return numbers[period];
 }
 
-/* A date that stands still or is set back must not make one period of many. */
+/* Backups from different days must not count as one day's because the date was frozen or set back.
+ * The same holds for weeks and months. */
 static bool share_period(enum backup_period period, const struct kept_backup *one,
                          const struct kept_backup *other)
 {
