@@ -1,6 +1,7 @@
 #include "lib/client/backup/backup_history.h"
 
 #include "lib/base/message.h"
+#include "lib/client/backup/backup_directories.h"
 #include "lib/client/backup/backup_schedule.h"
 #include "lib/client/vm/owner_memory.h"
 #include "lib/crypto/entropy.h"
@@ -42,7 +43,9 @@ static enum status keys_write(const struct owned_vm *vm, const Tccp__VmBackups *
     struct owner_list parsed;
 
     TRY(owner_memory_load(vm->client, &vm->id, &list, &parsed, ret_refusal));
-    keys.owner_list = bytes_view(&list);
+    keys.owner_list = parsed.table.number >= vm->owners.table.number
+                          ? bytes_view(&list)
+                          : protobuf_view(vm->status->owner_list);
     TRY(disk_keys_build(&keys, &file));
     TRY(destination_open(vm, status, box, &destination));
     if (!backup_directory_is_valid(directory) ||
@@ -213,6 +216,30 @@ enum exit_code backup_history_check_move(struct client_session *session, const s
             "the backups in the directory %s at an old destination stay there, but may no "
             "longer expire; `vm backup list`, `restore` and `delete` find them with --from",
             forgotten);
+    }
+    return EXIT_DONE;
+}
+
+enum exit_code backup_history_share_keys(const struct owned_vm *vm, const Tccp__VmBackups *status,
+                                         struct view box)
+{
+    const struct backup_query query = {.client = vm->client, .word = vm->name};
+    OWN(backup_directories) struct backup_directories found = {.query = &query};
+    OWN(backup_destination) struct backup_destination bucket = {.ca = {0}};
+    struct view failed = {0};
+
+    if (vm->status->owner_list.len == 0) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(client_check(vm->client, "open the destination of the backups",
+                            destination_open(vm, status, box, &bucket)));
+    CLIENT_TRY(client_check(vm->client, "open the history of the backups",
+                            backup_lineage_open(protobuf_view(status->predecessors), &vm->id,
+                                                &vm->secret, &found.lineage)));
+    CLIENT_TRY(backup_location_open_bucket(vm->client, &bucket, &found.location));
+    CLIENT_TRY(backup_directories_search(&found));
+    for (size_t i = 0; i < found.count; i++) {
+        keys_leave(vm, status, box, found.at[i].path.text, &failed);
     }
     return EXIT_DONE;
 }

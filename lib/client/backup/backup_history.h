@@ -16,6 +16,11 @@ enum exit_code backup_history_check_move(struct client_session *session, const s
                                          const Tccp__VmBackups *status,
                                          const Tccp__VmBackupPlan *plan);
 
+/* Writes the present administrators' keys beside the backups that a newly chosen bucket already has
+ * of this VM. The coordinator may have forgotten those, so that later administrators have none. */
+enum exit_code backup_history_share_keys(const struct owned_vm *vm, const Tccp__VmBackups *status,
+                                         struct view box);
+
 /* Makes what backup_places_inherit() needs to move the old VM's backups to its successor. It
  * changes nothing, and the result is empty if the old VM has no plan. Failures are reported. */
 enum exit_code backup_heritage_make(struct client_session *session, const struct owned_vm *old,

@@ -273,6 +273,9 @@ enum exit_code backup_schedule_set(struct client_session *session, const struct 
     if (!request.keeps_destination && former->plan) {
         CLIENT_TRY(backup_history_check_move(session, vm, former, &plan));
     }
+    if (change->bucket) {
+        CLIENT_TRY(backup_history_share_keys(vm, former, bytes_view(&box)));
+    }
     if (!former->plan && vm->status->vtpm) {
         vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);
     }

@@ -149,6 +149,21 @@ directory_at() {
     [ "$(back_up app)" = full ]
 }
 
+@test "choosing a bucket again gives later administrators the backups that the coordinator does not know there" {
+    local moved=("${bucket[0]}/moved" "${bucket[@]:1}")
+    local verify=(perimeter_tool vm backup verify again --from "${moved[@]}" --identity bob2.key --yes)
+
+    customer vm launch small --name again --wait
+    customer vm backup schedule again --to "${bucket[0]}/first" "${bucket[@]:1}"
+    back_up again
+    cp -a store/objects/bucket/{first,moved}
+    customer vm backup delete again --yes
+    customer vm owner add again bob2.key.pub --role admin
+    run -5 "${verify[@]}"
+    customer vm backup schedule again --to "${moved[@]}"
+    "${verify[@]}"
+}
+
 @test "a planted VM with the name of a real one is neither restored as that, nor has its backups deleted" {
     local shared=("${bucket[0]}/shared" "${bucket[@]:1}") planted
 
