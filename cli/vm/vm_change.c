@@ -451,6 +451,12 @@ static void deletion_tell(const struct cli *cli, const Tccp__VmStatus *vm)
     if (!disk_deletion_keeps(cli, vm->disk) && vm->disk && vm->disk->n_snapshots) {
         note(cli, "its snapshots are erased too: %s", snapshot_names_of(vm->disk).text);
     }
+    if (vm->backed_up_at_s != 0) {
+        note(cli,
+             "its backups stay, and no longer expire; `tccpctl vm backup delete %s` removes them, "
+             "and needs --from for a bucket",
+             hex_short(protobuf_view(vm->vm)).text);
+    }
     if (vm->n_second_disks) {
         note(cli,
              "its data disks are detached and kept, and count against the quota until `tccpctl vm "

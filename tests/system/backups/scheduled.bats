@@ -253,7 +253,8 @@ deletion_hits_nothing_else() {
     run -1 customer vm backup create web --wait
     [[ $output == *'cannot begin'*--to* ]]
     eventually 30 tc1 -- backups_are_reported_as_blocked
-    customer vm delete web --yes
+    run -0 customer vm delete web --yes
+    [[ $output == *"its backups stay"* ]]
     rm -r image store/objects/*/[0-9a-f][0-9a-f][0-9a-f][0-9a-f]*
     customer vm backup restore web --name web2 --wait
     eventually 120 n1 -- log_has web2 "disk mounted: $MARK"
