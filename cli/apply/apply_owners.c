@@ -107,13 +107,9 @@ static enum exit_code owner_check(const struct cli *cli, const struct apply_surv
                   key_file_of(survey, &owner->key_id) ?: "an owner", id.text, title);
 }
 
-/* Deletions within one second have no order, so the VM that has removed the key then decides. */
-static uint64_t age_rank(const Tccp__VmStatus *vm, const struct owner_entry *owner)
+static uint64_t age_rank(const Tccp__VmStatus *vm)
 {
-    const struct owner_table table = listed_vm_owners(vm);
-    const bool lacks_role = owner_table_find(&table, &owner->key_id).role < owner->role;
-
-    return vm_is_in(vm, WIRE_VM_DELETED) ? 2 * vm->changed_at_s + lacks_role : UINT64_MAX;
+    return vm_is_in(vm, WIRE_VM_DELETED) ? vm->deletion_rank : UINT64_MAX;
 }
 
 /* Of all VMs that have had this name, the latest one that knows a key decides about it. */
@@ -142,7 +138,7 @@ static enum exit_code namesakes_check(const struct cli *cli, struct client_sessi
             survey->has_predecessor |= vm_is_in(vm, WIRE_VM_DELETED);
             if ((owner_table_find(&table, &owner->key_id).role >= owner->role ||
                  former_owners_have(protobuf_view(vm->former_owners), &owner->key_id)) &&
-                (!latest || age_rank(vm, owner) > age_rank(latest, owner))) {
+                (!latest || age_rank(vm) > age_rank(latest))) {
                 latest = vm;
             }
         }

@@ -144,6 +144,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->vcpu_count = vm->vcpu_count;
     item->memory_size = vm->memory_size;
     item->changed_at_s = vm->changed_at_s;
+    item->deletion_rank = vm->deletion_rank;
     item->rollback_suspected_at_s = rollback_suspected_s(admin_registry(session->admin), &vm->disk);
     item->needs_consent = rollback_needs_consent(admin_registry(session->admin), vm);
     item->detail = protobuf_string(observed.detail);

@@ -569,6 +569,7 @@ struct vm {
     bool stop_requested;
     uint64_t release_count; /* how often its key went to a node */
     uint64_t last_entry;    /* in the audit log; 0: none since LEVEL_AUDIT_LINKS */
+    uint64_t deletion_rank; /* the audit log's size at its deletion, from LEVEL_FORMER_OWNERS on */
     struct digest measurement, proof;
     uint64_t changed_at_s;
     bool lost_with_node; /* in VM_LOST: it ran until it crashed or its node was lost */

@@ -131,6 +131,7 @@ static const struct later {
           [540 /* owner_list */] = 8,
           [541 /* owner_table */] = 8,
           [542 /* launch_key */] = 8,
+          [548 /* deletion_rank */] = 9,
           [549 /* former_owners */] = 9,
           [380 /* recall */] = 8,
           [41 /* lost_with_node */] = 2,

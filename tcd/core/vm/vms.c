@@ -381,6 +381,9 @@ void vm_set_size(struct registry *registry, struct vm *vm, uint32_t vcpu_count,
 
 void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
 {
+    if (state == VM_DELETED && vm->state != VM_DELETED && registry->level >= LEVEL_FORMER_OWNERS) {
+        vm->deletion_rank = registry->audit.size;
+    }
     count_owner(registry, vm, REMOVED);
     vm->state = state;
     guest_follow_state(vm);

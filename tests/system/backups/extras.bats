@@ -21,10 +21,6 @@ setup_file() {
     cp logins/bucket site/login
 }
 
-is_later_than() {
-    [ "$EPOCHSECONDS" -gt "$1" ]
-}
-
 id_of() {
     base64 -d "$1.key.pub" | sha256sum | cut -c1-16
 }
@@ -88,18 +84,13 @@ delete() {
 }
 
 @test "nor does the replacement of the VM, unless it is told to" {
-    local deleted_at
-
     delete db
-    deleted_at=$EPOCHSECONDS
     is_outdated bob
     describe 'second-key = "../bob.key.pub"'
     is_outdated bob
     describe 'owner = {"../bob.key.pub=admin", "../cy.key.pub=viewer"}'
     applies "launch set-owners label" --readmit "$(id_of bob)"
     applies ""
-    # Only deletions in different seconds have an order.
-    wait_until 5 is_later_than "$deleted_at"
     delete db
     run -0 customer vm apply site/db.vm
     [[ $output == *"db replaces a deleted VM"*"vm backup schedule"* ]]
