@@ -572,7 +572,8 @@ struct vm {
     uint64_t deletion_rank; /* the audit log's size at its deletion, from LEVEL_FORMER_OWNERS on */
     struct digest measurement, proof;
     uint64_t changed_at_s;
-    bool lost_with_node; /* in VM_LOST: it ran until it crashed or its node was lost */
+    bool lost_with_node;    /* in VM_LOST: it ran until it crashed or its node was lost */
+    uint32_t failure_count; /* since it last ran; see restarts.h */
     char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* Set it with vm_explain(). */
     struct disk_refusal refused;
 

@@ -82,6 +82,7 @@ const char *severity_name(enum severity severity);
     X(VMS_BACKUP_OVERDUE, "vms-backup-overdue", NONE)                                              \
     X(VMS_DISK_REFUSED, "vms-disk-refused", TICKET)                                                \
     X(VMS_DISK_WAITING, "vms-disk-waiting", PAGE)                                                  \
+    X(VMS_DOWN, "vms-down", TICKET)                                                                \
     X(VMS_FIREWALL_LOST, "vms-firewall-lost", NONE)                                                \
     X(VMS_HELD, "vms-held", NONE)                                                                  \
     X(VMS_LOST, "vms-lost", NONE)                                                                  \
@@ -92,6 +93,7 @@ const char *severity_name(enum severity severity);
     X(VMS_UNCONFIRMED, "vms-unconfirmed", TICKET)                                                  \
     X(VMS_UNHEALTHY, "vms-unhealthy", NONE)                                                        \
     X(VMS_UNKNOWN, "vms-unknown", TICKET)                                                          \
+    X(VMS_UNRESPONSIVE, "vms-unresponsive", TICKET)                                                \
     X(VMS_WAITING_FOR_NODE, "vms-waiting-for-node", TICKET)
 
 enum problem_kind {

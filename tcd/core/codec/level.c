@@ -135,6 +135,7 @@ static const struct later {
           [549 /* former_owners */] = 9,
           [380 /* recall */] = 8,
           [41 /* lost_with_node */] = 2,
+          [910 /* failure_count */] = 9,
           [42 /* missed_generation */] = 3,
           [43 /* guest */] = 4,
           [585 /* labels */] = 8,
