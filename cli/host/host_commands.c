@@ -27,6 +27,7 @@ OPTIONS(configure_options) = {
 OPTIONS(update_options) = {
     {"image", 0, "FILE", "the new node.efi or member.efi; repeatable"},
     {"all", 0, NULL, "update all known hosts for whose role an image is given"},
+    {"skip-blocked", 0, NULL, "go on without a node whose VMs cannot move"},
     {"dry-run", 0, NULL, "only check the hosts and their policies"},
     OPTIONS_END,
 };
@@ -101,8 +102,10 @@ const struct cli_command host_commands[] = {
      "slot, drains a node or makes sure that the other members have a majority, and reboots the "
      "host. The image is kept only once the node has registered or the member votes. Otherwise the "
      "host returns to its previous image.\n"
-     "The command stops at the first failure, and at a VM that cannot move. Repeat it to continue, "
-     "also after an interruption. A host's result is updated, current, pending, failed, or unknown "
+     "The command stops at the first failure, and at a VM that cannot move. With --skip-blocked, "
+     "that VM's node gets a warning and the result blocked instead. Repeat the command to "
+     "continue, "
+     "also after an interruption. Other results are updated, current, pending, failed, or unknown "
      "if it is not in `host list`. Each step may take up to --timeout, which here is 20 minutes by "
      "default.\n"
      "Example:\n"

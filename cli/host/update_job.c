@@ -179,6 +179,10 @@ enum exit_code update_job_run(struct update_job *job)
         return trial_finish(job, role, slot);
     }
     exit_code = trial_prepare(job, role);
+    if (job->is_skipped) {
+        job->result = "blocked";
+        return update_hold_end(job, role);
+    }
     if (exit_code != EXIT_DONE) {
         (void)update_hold_end(job, role);
         return exit_code;

@@ -22,7 +22,8 @@ struct update_job {
     const struct host_uki *uki;
     struct host_client host;
     bool runs_image;
-    bool had_kvm; /* The node used KVM under its previous image. */
+    bool is_skipped; /* The node has VMs that cannot move, and the update goes on without it. */
+    bool had_kvm;    /* The node used KVM under its previous image. */
     const char
         *objection; /* Why the coordinator's view of the host rules the image out, or NULL. */
     const char *result;

@@ -111,7 +111,7 @@ static enum exit_code node_relieve(struct update_job *job)
         return EXIT_DONE;
     }
     session_begin_anew(job->session);
-    return node_empty(job->cli, job->session, job->name);
+    return node_empty(job->cli, job->session, job->name, &job->is_skipped);
 }
 
 static enum exit_code node_is_accepted(struct update_job *job, bool *ret_is_accepted)

@@ -13,8 +13,10 @@ enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_respons
 enum exit_code node_set_cordoned(struct client_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response);
 
-/* Moves all running VMs away from a cordoned node, or reports those that cannot move. */
-enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node);
+/* Moves all running VMs away from a cordoned node, or reports those that cannot move. With
+ * --skip-blocked, that report is only a warning, and *is_skipped is set. It is still a failure. */
+enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node,
+                          bool *is_skipped);
 
 /* "current" or "older", than the policy that is in force for it; NULL: it never registered. */
 const char *node_appraised_by(const Tccp__NodeStatus *node);

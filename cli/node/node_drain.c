@@ -407,21 +407,29 @@ static enum exit_code drain_wait(struct drain *drain)
     return exit_code;
 }
 
-enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node)
+enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node,
+                          bool *is_skipped)
 {
     struct drain drain = {.cli = cli, .session = session, .node = node};
-    enum exit_code exit_code = drain_wait(&drain);
+    const enum exit_code exit_code = drain_wait(&drain);
+    const bool is_blocked = exit_code == EXIT_DONE && count_of(&drain, DRAIN_LEFT) > 0;
     char names[NAMES_SIZE];
 
-    if (exit_code == EXIT_DONE && count_of(&drain, DRAIN_LEFT) > 0) {
-        names_of(&drain, sizeof names, names);
-        exit_code = report(cli, EXIT_FAILED,
-                           "ask their owners to stop them, or run `tccpctl vm stop NAME`, which "
-                           "only a persistent disk survives; then repeat the command",
-                           "%s has VMs that cannot move: %s", node, names);
-    }
+    names_of(&drain, sizeof names, names);
     free(drain.vms);
-    return exit_code;
+    if (!is_blocked) {
+        return exit_code;
+    }
+    if (option_is_set(cli, "skip-blocked")) {
+        *is_skipped = true;
+        client_warn(&cli->client, "node-blocked", "%s is skipped. It has VMs that cannot move: %s",
+                    node, names);
+        return EXIT_FAILED;
+    }
+    return report(cli, EXIT_FAILED,
+                  "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
+                  "persistent disk survives; then repeat the command",
+                  "%s has VMs that cannot move: %s", node, names);
 }
 
 enum exit_code node_drain(struct cli *cli)

@@ -35,6 +35,8 @@ struct site {
     uint64_t endorsed_until_s; /* It is 0 before the founding. */
     /* The coordinator has no statement on strict mode, although it has had one. */
     bool lacks_strict_statement;
+    /* This run has left nodes on an older image, because their VMs cannot move. */
+    bool is_update_blocked;
     /* What the site waits for, as a stable code and as a sentence. The code is NULL otherwise. */
     const char *waits_for;
     struct phrase waiting;

@@ -289,6 +289,7 @@ static enum exit_code hosts_update(struct site_pass *pass)
 {
     const char *version = site_string(pass->site, "version");
     OWN(site_step) struct site_step step = {0};
+    OWN(bytes) struct bytes results = {0};
     bool has_nodes = false;
 
     for (size_t i = 0; i < pass->hosts->count; i++) {
@@ -300,19 +301,53 @@ static enum exit_code hosts_update(struct site_pass *pass)
         }
         has_nodes |= host->section->kind == SITE_SECTION_NODE;
     }
-    if (!outdated_find(pass)) {
+    if (!outdated_find(pass) || pass->site->is_update_blocked) {
         return EXIT_DONE;
     }
-    site_step_add(&step, "host update --all --image images/%s/member.efi", version);
+    site_step_add(&step,
+                  "host update --all --skip-blocked --output yaml --image images/%s/member.efi",
+                  version);
     if (has_nodes) {
         site_step_add(&step, "--image images/%s/node.efi", version);
     }
     if (pass->site->cli->assume_yes) {
         site_step_add(&step, "--yes");
     }
-    CLI_TRY(site_run_step(pass->site, &step, NULL, true));
+    CLI_TRY(site_run_step(pass->site, &step, "state/updated", true));
+    CLI_TRY(file_load(&pass->site->cli->client, "state/updated", APPROVAL_SIZE_MAX, &results));
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
-    return outdated_find(pass) ? EXIT_DONE : site_pass_changed(pass);
+    pass->site->is_update_blocked = view_contains(bytes_view(&results), "result: \"blocked\"");
+    /* Even then, the next pass withdraws the images that no host runs, before it renews. */
+    return pass->site->is_update_blocked || !outdated_find(pass) ? site_pass_changed(pass)
+                                                                 : EXIT_DONE;
+}
+
+/* In strict mode, key holders extend the endorsement only for images that pin the last succession.
+ */
+static bool renewal_needs_update(const struct site_pass *pass)
+{
+    return site_strict_in_force() == STRICT_ON &&
+           !site_strict_images_are_fit(pass->site, &pass->policy);
+}
+
+static enum exit_code blocked_await(struct site_pass *pass)
+{
+    struct phrase names = {""};
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (*host->version && strcmp(host->version, site_string(pass->site, "version")) != 0) {
+            names =
+                phrase_of("%.300s%s%s", names.text, *names.text ? ", " : "", host->section->name);
+        }
+    }
+    return site_wait(
+        pass->site, "vms",
+        "VMs that cannot move keep these nodes on an older image, which stays "
+        "allowed: %s. The endorsement ends at %s%s. Ask the VMs' owners to stop them",
+        names.text, time_show(pass->bundle->endorsement.not_after_s).text,
+        renewal_needs_update(pass) ? ", and strict mode renews it only after this update" : "");
 }
 
 static enum exit_code leftovers_await(struct site_pass *pass)
@@ -326,6 +361,9 @@ static enum exit_code leftovers_await(struct site_pass *pass)
                          time_show(end_s).text);
     }
     CLI_TRY(hosts_await(pass, true));
+    if (outdated_find(pass) && pass->site->is_update_blocked) {
+        return blocked_await(pass);
+    }
     if (outdated_find(pass)) {
         return site_wait(pass->site, "hosts", "%s has not been seen with the new image yet (%s)",
                          outdated_find(pass)->section->name, outdated_find(pass)->text.text);
@@ -351,14 +389,11 @@ static enum exit_code leftovers_await(struct site_pass *pass)
     return EXIT_DONE;
 }
 
-/* An update can take days if a VM cannot move, and must not let the endorsement expire. In strict
- * mode, however, key holders extend the endorsement only for images that pin the last succession.
- */
+/* An update can take hours or fail, and must not let the endorsement expire. */
 static bool must_renew_first(const struct site_pass *pass)
 {
     return pass->bundle->endorsement.not_after_s <= now_s() + ENDORSEMENT_URGENT_S &&
-           (site_strict_in_force() != STRICT_ON ||
-            site_strict_images_are_fit(pass->site, &pass->policy));
+           !renewal_needs_update(pass);
 }
 
 static enum exit_code maintain(struct site_pass *pass)
@@ -384,6 +419,10 @@ static enum exit_code maintain(struct site_pass *pass)
     }
     if (!pass->has_changed && !is_renewing && !must_renew_first(pass)) {
         CLI_TRY(hosts_update(pass));
+    }
+    /* The key holders would refuse this renewal, and while it is pending no host is updated. */
+    if (!pass->has_changed && pass->site->is_update_blocked && renewal_needs_update(pass)) {
+        return blocked_await(pass);
     }
     if (!pass->has_changed) {
         CLI_TRY(renew(pass));
@@ -494,7 +533,8 @@ static enum exit_code passes_run(struct site *site, struct site_hosts *hosts)
         if (!site->waits_for) {
             return exit_code;
         }
-        if (!option_is_set(cli, "wait") || strcmp(site->waits_for, "challenge") == 0) {
+        if (!option_is_set(cli, "wait") || strcmp(site->waits_for, "challenge") == 0 ||
+            strcmp(site->waits_for, "vms") == 0) {
             return EXIT_DONE;
         }
         if (strcmp(said.text, site->waiting.text) != 0) {
@@ -609,9 +649,12 @@ const struct cli_command site_commands[] = {
      "builds the images, makes the drive images, founds the coordinator, and later updates the "
      "hosts and withdraws the old images. It keeps its files in FILE's directory.\n"
      "It goes as far as it can. If it then needs something, it says what, and exits with status 2. "
-     "With -o json, \"waits_for\" is drives, hosts, key-holders, challenge or null. Repeat the "
+     "With -o json, \"waits_for\" is drives, hosts, key-holders, challenge, vms or null. Repeat "
+     "the "
      "command at any time, also after an interruption. With --wait, it keeps running until "
      "everything is done. With --verbose, it shows each command that it runs.\n"
+     "A node whose VMs cannot move keeps its image. The endorsement is renewed all the same, and "
+     "a later run finishes the update.\n"
      "With `strict = true` in FILE, a new site is strict from its founding, and a running one from "
      "its next renewal. The key \"strict\" is then yes, and otherwise no or lapsed.\n"
      "For each signature, it writes the file `approval`. The key holders sign that with `ete "
