@@ -148,6 +148,7 @@ cli_libcli_a_SOURCES = \
 	%D%/perimeter/perimeter.c %D%/perimeter/perimeter.h \
 	%D%/perimeter/perimeter_commands.h \
 	%D%/perimeter/perimeter_draft.c \
+	%D%/perimeter/perimeter_edit.c \
 	%D%/perimeter/perimeter_online.c \
 	%D%/perimeter/predecessor_review.c %D%/perimeter/predecessor_review.h \
 	%D%/perimeter/signing.c %D%/perimeter/signing.h \

@@ -1,5 +1,6 @@
-/* The text form of manifests: what compiles, prints and compiles to the same bytes again. */
-#include "lib/perimeter/manifest_text.h"
+/* The text form of manifests: what compiles, prints and compiles to the same bytes again. The
+ * same input is also read as the identity of a host. */
+#include "lib/perimeter/manifest_edit.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -7,8 +8,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     OWN(bytes) struct bytes bytes = {0}, text = {0}, again = {0};
     OWN(manifest) struct manifest *manifest = NULL;
+    OWN(bytes) struct bytes plain = {0};
+    struct manifest_identity identity;
     struct text_error error;
 
+    if (plain_text_decode((struct view){data, size}, &plain, &error) == STATUS_OK &&
+        manifest_identity_parse(bytes_view(&plain), &identity, &error) == STATUS_OK) {
+        ASSERT(identity.ek_name.size > 0);
+    }
     if (manifest_text_compile((struct view){data, size}, &bytes, &error) != STATUS_OK) {
         return 0;
     }

@@ -171,11 +171,12 @@ static enum exit_code order_bring(const struct cli *cli, const char *path)
                     time_show(order.state_time_s <= TIME_TEXT_MAX_S ? order.state_time_s : 0).text);
     }
     if (order.lost_epoch != 0) {
-        client_warn(&cli->client, "seed-replaced",
-                    "the recovery is not complete: have a manifest with `epoch = %" PRIu64
-                    "` signed, and run `tccpctl cluster rotate MANIFEST --old-epoch` as an "
-                    "operator; until then, no host or customer is served",
-                    order.lost_epoch + 1);
+        client_warn(
+            &cli->client, "seed-replaced",
+            "the recovery is not complete: run `tccpctl perimeter edit MANIFEST --epoch %" PRIu64
+            "`, have it signed, and run `tccpctl cluster rotate MANIFEST --old-epoch` as an "
+            "operator; until then, no host or customer is served",
+            order.lost_epoch + 1);
     } else {
         note(cli, "The coordinator is running again. `tccpctl status` shows what is left to do.");
     }

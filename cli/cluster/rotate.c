@@ -21,7 +21,7 @@
 
 #define HINT_REPEAT "check `tccpctl cluster status` on each member, and run the same command again"
 #define HINT_RAISE                                                                                 \
-    "raise `epoch` and `version` in the manifest, have it signed, and begin with --out"
+    "run `tccpctl perimeter edit MANIFEST --epoch next`, have it signed, and begin with --out"
 
 enum { POLL_MS = 100 };
 

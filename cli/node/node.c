@@ -431,7 +431,8 @@ const struct cli_command node_commands[] = {
     {"node", "replace", "NAME", 1, 1, "replace a node's hardware in a manifest",
      "The command edits the manifest's text in place for the next version. It sets the node's "
      "`ek` to the new endorsement key, and `replaces` to the previous one. The replacement "
-     "takes effect when enough key holders have signed the manifest and it is applied.\n"
+     "takes effect when enough key holders have signed the manifest and it is applied. `perimeter "
+     "edit --replace` reads the keys from an identity, also a member's.\n"
      "Example:\n"
      "  tccpctl node replace n1 --ek $ek --manifest manifest",
      node_replace_options, node_replace},

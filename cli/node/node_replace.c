@@ -8,6 +8,7 @@
 #include "lib/client/base/files.h"
 #include "lib/perimeter/manifest_edit.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static const struct column columns[] = {
@@ -39,15 +40,13 @@ static enum exit_code ek_read(const struct cli *cli, struct tpm_name *ret_name)
 
 static enum exit_code answer(const struct cli *cli, const char *path, struct view text)
 {
-    OWN(bytes) struct bytes bytes = {0};
     OWN(manifest) struct manifest *manifest = NULL;
     OWN(value) struct value *object = value_object();
     const struct manifest_node *node;
     struct text_error error;
 
     /* It did a moment ago. */
-    if (manifest_text_compile(text, &bytes, &error) != STATUS_OK ||
-        manifest_parse(bytes_view(&bytes), &manifest, NULL) != STATUS_OK) {
+    if (manifest_text_open(text, &manifest, &error) != STATUS_OK) {
         return report_status(cli, "read the manifest again", STATUS_MALFORMED);
     }
     node = manifest_node_by_name(manifest, argument_at(cli, 0));
@@ -72,16 +71,18 @@ enum exit_code node_replace(struct cli *cli)
     OWN(bytes) struct bytes after = {0};
     struct refusal refusal = {.code = REFUSAL_NONE};
     struct text_error error;
-    struct tpm_name ek_name;
+    struct manifest_identity host = {.name = ""};
     enum status status;
 
     if (!path) {
         return report_usage(cli, "--manifest takes the manifest's text");
     }
-    CLI_TRY(ek_read(cli, &ek_name));
+    CLI_TRY(ek_read(cli, &host.ek_name));
+    if (snprintf(host.name, sizeof host.name, "%s", argument_at(cli, 0)) >= (int)sizeof host.name) {
+        return report(cli, EXIT_NOT_FOUND, "", "%s has no node with such a long name", path);
+    }
     CLI_TRY(file_load(&cli->client, path, MANIFEST_TEXT_SIZE_MAX, &before));
-    status = manifest_edit_replace(bytes_view(&before), argument_at(cli, 0), &ek_name, &after,
-                                   &error, &refusal);
+    status = manifest_edit_replace(bytes_view(&before), &host, &after, &error, &refusal);
     if (status == STATUS_MALFORMED) {
         return report_text(cli, path, &error);
     }

@@ -177,6 +177,13 @@ OPTIONS(perimeter_draft_options) = {
     {"out", 0, "FILE", "write the text to this file (default: standard output)"},
     OPTIONS_END,
 };
+OPTIONS(perimeter_edit_options) = {
+    {"validity", 0, "DURATION", "let the manifest expire so long from now, such as 365d"},
+    {"epoch", 0, "NUMBER", "set the epoch to this number, or with `next` raise it by one"},
+    {"policy", 0, "FILE", "put this policy in the place of the one of its name; repeatable"},
+    {"replace", 0, "FILE", "give a member or node the keys of this identity; repeatable"},
+    OPTIONS_END,
+};
 OPTIONS(perimeter_bundle_options) = {
     {"root", 0, "FILE", "the perimeter's root (default: perimeter.root beside the manifest)"},
     {"manifest", 0, "FILE", "the signed manifest, or a bundle that contains it"},
@@ -227,6 +234,15 @@ const struct cli_command perimeter_commands[] = {
      "The command works offline. Read the draft before you sign it. manifest(5) describes its "
      "format.",
      perimeter_draft_options, perimeter_draft},
+    {"perimeter", "edit", "MANIFEST", 1, 1, "turn a manifest's text into its next version",
+     "The command raises `version` by one, makes the changes that the options ask for, and shows "
+     "them. It works offline, edits the file in place, and keeps its comments.\n"
+     "A policy is a text from `policy learn --values` or `policy predict --values`. An identity is "
+     "the output of `--show-identity`, in a file that is named after the host, or that of `host "
+     "identity`. The host keeps its addresses, and `replaces` names its former key.\n"
+     "Example:\n"
+     "  tccpctl perimeter edit manifest --validity 365d --replace identities/tc3",
+     perimeter_edit_options, perimeter_edit},
     {"perimeter", "bundle", "FILE", 1, 1, "pack root, manifest and endorsement into a file",
      "You install the bundle on members and nodes, and anybody can check it with `perimeter "
      "verify`.\n"

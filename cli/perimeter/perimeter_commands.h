@@ -15,6 +15,7 @@ bool ete_is_approving(const struct cli *cli);
 enum exit_code ete_recover(struct cli *cli);
 enum exit_code ete_succeed(struct cli *cli);
 enum exit_code perimeter_draft(struct cli *cli);
+enum exit_code perimeter_edit(struct cli *cli);
 enum exit_code perimeter_verify(struct cli *cli);
 enum exit_code perimeter_show(struct cli *cli);
 enum exit_code perimeter_apply_run(struct cli *cli);

@@ -77,29 +77,19 @@ static enum exit_code draft_name(const struct cli *cli, struct draft *draft, con
     return edited(cli, draft, status, &error, &refusal);
 }
 
-static enum status text_open(struct view text, struct manifest **ret_manifest,
-                             struct text_error *ret_error, struct refusal *ret_refusal)
-{
-    OWN(bytes) struct bytes bytes = {0};
-
-    TRY(manifest_text_compile(text, &bytes, ret_error));
-    return manifest_parse(bytes_view(&bytes), ret_manifest, ret_refusal);
-}
-
 /* The other sets that the policy enforces get an end. One that ends earlier, or has ended, does not
  * come back. */
 static enum exit_code others_end(const struct cli *cli, struct draft *draft, const char *policy,
                                  const struct digest *set, uint64_t until_s)
 {
     char until[TIME_TEXT_SIZE];
-    struct refusal refusal = {.code = REFUSAL_NONE};
     OWN(manifest) struct manifest *manifest = NULL;
     struct text_error error;
-    enum status status = text_open(bytes_view(&draft->text), &manifest, &error, &refusal);
+    enum status status = manifest_text_open(bytes_view(&draft->text), &manifest, &error);
     const struct manifest_policy *entry =
         manifest ? manifest_policy_by_name(manifest, policy) : NULL;
 
-    CLI_TRY(edited(cli, draft, status, &error, &refusal));
+    CLI_TRY(edited(cli, draft, status, &error, NULL));
     time_print(until_s, until);
     for (size_t i = 0; entry && i < entry->reference_count; i++) {
         const struct manifest_reference *other = &entry->references[i];
@@ -139,12 +129,11 @@ static enum exit_code draft_end(const struct cli *cli, const struct draft *draft
     OWN(manifest) struct manifest *after = NULL;
     OWN(value) struct value *object = value_object(), *warnings = value_list();
     OWN(bytes) struct bytes changes = {0};
-    struct refusal refusal = {.code = REFUSAL_NONE};
     struct text_error error;
     bool is_written = !option_is_set(cli, "dry-run"), lets_in;
-    enum status status = text_open(bytes_view(&draft->text), &after, &error, &refusal);
+    enum status status = manifest_text_open(bytes_view(&draft->text), &after, &error);
 
-    CLI_TRY(edited(cli, draft, status, &error, &refusal));
+    CLI_TRY(edited(cli, draft, status, &error, NULL));
     if (manifest_diff(before, after, &changes) != STATUS_OK) {
         return report_status(cli, "compare the manifests", STATUS_NO_MEMORY);
     }
@@ -187,7 +176,6 @@ static enum exit_code run(const struct cli *cli, const char *value, uint64_t oth
     OWN(manifest) struct manifest *before = NULL;
     const struct manifest_reference *named = NULL;
     OWN(draft) struct draft draft = {.path = option_value(cli, "manifest")};
-    struct refusal refusal = {.code = REFUSAL_NONE};
     struct text_error error;
     struct digest set;
 
@@ -196,8 +184,8 @@ static enum exit_code run(const struct cli *cli, const char *value, uint64_t oth
     }
     CLI_TRY(set_read(cli, argument_at(cli, 1), &set, &draft.is_set_closed));
     CLI_TRY(file_load(&cli->client, draft.path, MANIFEST_TEXT_SIZE_MAX, &draft.text));
-    CLI_TRY(edited(cli, &draft, text_open(bytes_view(&draft.text), &before, &error, &refusal),
-                   &error, &refusal));
+    CLI_TRY(edited(cli, &draft, manifest_text_open(bytes_view(&draft.text), &before, &error),
+                   &error, NULL));
     draft.version = before->version + 1;
     named = reference_of(before, policy, &set);
     if (value && strcmp(value, "staged") == 0 && named && !named->staged) {

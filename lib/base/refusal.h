@@ -51,12 +51,12 @@ enum refusal_cause {
     X(UNDECLARED_REPLACEMENT, "undeclared-replacement", FAILED, ASKER,                             \
       "a host's TPM differs from the one in the current manifest, and `replaces` does not "        \
       "declare the change",                                                                        \
-      "`tccpctl node replace NAME --ek EK --manifest FILE` writes it into the manifest, where "    \
-      "its signers see it")                                                                        \
+      "add `replaces =` with the previous `ek` to the node's section, so that the signers see "    \
+      "the replacement")                                                                           \
     X(OLD_VERSION, "old-version", UNTRUSTED, ASKER,                                                \
       "the manifest is not newer than the one in force",                                           \
       "merge what others changed (`tccpctl perimeter diff OLD NEW` shows it), then raise "         \
-      "`version`")                                                                                 \
+      "`version` above theirs; `tccpctl perimeter edit MANIFEST` adds one")                        \
     X(OLD_EPOCH, "old-epoch", UNTRUSTED, ASKER, "the epoch is older than one seen before", "")     \
     X(OLD_SUCCESSION, "old-succession", UNTRUSTED, ASKER,                                          \
       "the perimeter's keys are older than those seen before", "")                                 \
@@ -64,8 +64,8 @@ enum refusal_cause {
       "the documents are for different epochs",                                                    \
       "check for a file from before a rotation, and use its counterpart of the later epoch")       \
     X(MANIFEST_EXPIRED, "manifest-expired", UNTRUSTED, ASKER, "the manifest has expired",          \
-      "have its next version signed (`tccpctl ete sign MANIFEST --key KEY`), and use or apply "    \
-      "that one")                                                                                  \
+      "make its next version with `tccpctl perimeter edit MANIFEST --validity 365d`, have that "   \
+      "signed (`tccpctl ete sign MANIFEST --key KEY`), and use or apply it")                       \
     X(NOT_YET_VALID, "not-yet-valid", UNTRUSTED, ASKER, "the document is not valid yet",           \
       "check this machine's clock")                                                                \
     X(ENDORSEMENT_EXPIRED, "endorsement-expired", UNTRUSTED, ASKER,                                \
@@ -74,7 +74,7 @@ enum refusal_cause {
       "the coordinator presents no endorsement", "")                                               \
     X(VERSION_SIGNED, "version-signed", UNTRUSTED, ASKER,                                          \
       "this key has already signed another manifest of the same version",                          \
-      "raise `version` in the manifest")                                                           \
+      "raise `version` with `tccpctl perimeter edit MANIFEST`")                                    \
     X(EPOCH_ENDORSED, "epoch-endorsed", UNTRUSTED, ASKER,                                          \
       "another seed has already been endorsed for this epoch",                                     \
       "endorse a request from the running coordinator (`tccpctl cluster request`); if a "          \

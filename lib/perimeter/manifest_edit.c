@@ -1,209 +1,344 @@
 #include "lib/perimeter/manifest_edit.h"
 
 #include "lib/base/text.h"
+#include "lib/base/time_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
-/* A line of the text with what it says; a text that compiles has only lines that parse. */
-struct line {
-    struct view bytes; /* with its end */
-    struct statement statement;
-};
-
-static enum status line_next(struct statement_reader *reader, struct line *ret_line)
-{
-    const uint8_t *start = reader->bytes.at;
-
-    TRY(statement_read(reader, &ret_line->statement));
-    ret_line->bytes = (struct view){start, (size_t)(reader->bytes.at - start)};
-    return STATUS_OK;
-}
-
-static bool assigns(const struct statement *statement, const char *key)
-{
-    return statement->assigns && statement->count == 1 && view_is(statement->words[0].text, key);
-}
-
-static bool opens_node(const struct statement *statement, const char *node)
-{
-    return statement->opens && statement->count == 2 && view_is(statement->words[0].text, "node") &&
-           view_is(statement->words[1].text, node);
-}
-
-static bool opens_manifest(const struct statement *statement)
-{
-    return statement->opens && statement->count == 1 &&
-           view_is(statement->words[0].text, "manifest");
-}
-
-/* The line with another value in its place. */
-static void line_print_with(struct writer *writer, const struct line *line, const char *value)
-{
-    const struct view old = line->statement.value.text;
-    const uint8_t *end = old.data + old.size;
-
-    writer_view(writer, (struct view){line->bytes.data, (size_t)(old.data - line->bytes.data)});
-    writer_view(writer, view_string(value));
-    writer_view(writer, (struct view){end, line->bytes.size - (size_t)(end - line->bytes.data)});
-}
-
-/* The indentation of a line. */
-static struct view indentation(const struct line *line)
-{
-    size_t size = 0;
-
-    while (size < line->bytes.size &&
-           (line->bytes.data[size] == ' ' || line->bytes.data[size] == '\t')) {
-        size++;
-    }
-    return (struct view){line->bytes.data, size};
-}
-
-static enum status edit(struct view text, const char *node, const char *old_ek, const char *new_ek,
-                        uint64_t version, struct writer *writer, struct text_error *ret_error)
-{
-    struct statement_reader reader = {.bytes = reader_of(text), .error = ret_error};
-    bool in_manifest = false, in_node = false;
-    struct line line;
-    char number[24];
-
-    (void)snprintf(number, sizeof number, "%" PRIu64, version);
-    while (reader.bytes.left) {
-        TRY(line_next(&reader, &line));
-        if (line.statement.opens) {
-            in_manifest = opens_manifest(&line.statement);
-            in_node = opens_node(&line.statement, node);
-        }
-        if (in_manifest && assigns(&line.statement, "version")) {
-            line_print_with(writer, &line, number);
-        } else if (in_node && assigns(&line.statement, "ek")) {
-            line_print_with(writer, &line, new_ek);
-            writer_view(writer, indentation(&line));
-            writer_format(writer, "replaces = %s\n", old_ek);
-        } else {
-            writer_view(writer, line.bytes);
-        }
-    }
-    return STATUS_OK;
-}
-
-static enum status compile(struct view text, struct manifest **ret_manifest,
-                           struct text_error *ret_error, struct refusal *ret_refusal)
+enum status manifest_text_open(struct view text, struct manifest **ret_manifest,
+                               struct text_error *ret_error)
 {
     OWN(bytes) struct bytes bytes = {0};
 
     TRY(manifest_text_compile(text, &bytes, ret_error));
-    return manifest_parse(bytes_view(&bytes), ret_manifest, ret_refusal);
+    return manifest_parse(bytes_view(&bytes), ret_manifest, NULL);
 }
 
-enum status manifest_edit_replace(struct view text, const char *node,
-                                  const struct tpm_name *ek_name, struct bytes *ret_text,
-                                  struct text_error *ret_error, struct refusal *ret_refusal)
+/* --- finding sections and keys --- */
+
+struct section_text {
+    struct view bytes;   /* from its first line to its last, without the final line end */
+    struct view closing; /* its last line */
+    unsigned first_line;
+};
+
+/* Whether the statement has exactly these words. `second` is NULL if there is only one. */
+static bool has_words(const struct statement *statement, const char *first, const char *second)
 {
-    OWN(manifest) struct manifest *before = NULL;
-    OWN(manifest) struct manifest *after = NULL;
-    OWN(writer) struct writer writer = writer_new(MANIFEST_TEXT_SIZE_MAX);
-    OWN(bytes) struct bytes plain = {0}, edited = {0};
-    char old_ek[HEX_SIZE(TPM_NAME_SIZE_MAX)], new_ek[HEX_SIZE(TPM_NAME_SIZE_MAX)];
-    const struct manifest_node *entry;
-
-    *ret_error = (struct text_error){.message = ""};
-    TRY(compile(text, &before, ret_error, ret_refusal));
-    entry = manifest_node_by_name(before, node);
-    if (manifest_member_by_name(before, node)) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND,
-                      "%s is a member, not a node: write its new `ek` and `ak` into its section, "
-                      "with `replaces =` and the old `ak`, and raise `version`",
-                      node);
+    if (statement->count != (second ? 2 : 1) || !view_is(statement->words[0].text, first)) {
+        return false;
     }
-    if (!entry) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the manifest has no node %.63s", node);
-    }
-    if (tpm_name_equal(&entry->ek_name, ek_name)) {
-        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "node %s has this EK already", node);
-    }
-    if (entry->replaces.size > 0) {
-        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
-                      "node %s has a `replaces` already: take it out once that version is in force",
-                      node);
-    }
-    hex_encode(tpm_name_view(&entry->ek_name), old_ek);
-    hex_encode(tpm_name_view(ek_name), new_ek);
-    TRY(plain_text_decode(text, &plain, ret_error));
-    TRY(edit(bytes_view(&plain), node, old_ek, new_ek, before->version + 1, &writer, ret_error));
-    TRY(writer_take(&writer, &edited));
-    TRY(compile(bytes_view(&edited), &after, ret_error, ret_refusal));
-    return plain_text_encode_like(bytes_view(&edited), text, MANIFEST_TEXT_SIZE_MAX, ret_text);
+    /* Names differ by case, and the digests of reference sets do not. */
+    return !second || (statement->opens ? view_is(statement->words[1].text, second)
+                                        : word_is(&statement->words[1], second));
 }
 
-/* --- references --- */
-
-static bool opens_policy(const struct statement *statement, const char *policy)
+static enum status line_read(struct statement_reader *reader, struct statement *ret_statement,
+                             struct view *ret_line)
 {
-    return statement->opens && statement->count == 2 &&
-           view_is(statement->words[0].text, "policy") && view_is(statement->words[1].text, policy);
+    const uint8_t *start = reader->bytes.at;
+
+    TRY(statement_read(reader, ret_statement));
+    *ret_line = (struct view){start, (size_t)(reader->bytes.at - start)};
+    return STATUS_OK;
 }
 
-static bool names_set(const struct statement *statement, const char *set)
-{
-    struct view name = statement->words[1].text;
-
-    return statement->assigns && statement->count == 2 &&
-           view_is(statement->words[0].text, "reference") && name.size == strlen(set) &&
-           strncasecmp((const char *)name.data, set, name.size) == 0;
-}
-
-/* Where the set is not named yet, its line comes last in its section. */
-static enum status edit_reference(struct view text, const char *policy, const char *set,
-                                  const char *value, uint64_t version, struct writer *writer,
-                                  struct text_error *ret_error)
+static enum status section_find(struct view text, const char *kind, const char *name,
+                                struct section_text *ret_section, struct text_error *ret_error)
 {
     struct statement_reader reader = {.bytes = reader_of(text), .error = ret_error};
-    bool in_manifest = false, in_policy = false, named = false;
-    struct line line;
-    char number[24];
+    struct section_text section = {.first_line = 0};
 
-    (void)snprintf(number, sizeof number, "%" PRIu64, version);
     while (reader.bytes.left) {
-        TRY(line_next(&reader, &line));
-        if (line.statement.opens) {
-            in_manifest = opens_manifest(&line.statement);
-            in_policy = opens_policy(&line.statement, policy);
-        }
-        if (in_policy && line.statement.closes && !named && value) {
-            writer_format(writer, "    reference %s = %s\n", set, value);
-        }
-        if (in_manifest && assigns(&line.statement, "version")) {
-            line_print_with(writer, &line, number);
-        } else if (in_policy && names_set(&line.statement, set)) {
-            named = true;
-            if (value) {
-                line_print_with(writer, &line, value);
-            }
-        } else {
-            writer_view(writer, line.bytes);
+        struct statement statement;
+
+        TRY(line_read(&reader, &statement, &section.closing));
+        if (statement.opens && has_words(&statement, kind, name)) {
+            section.bytes.data = section.closing.data;
+            section.first_line = reader.line;
+        } else if (statement.closes && section.first_line != 0) {
+            section.bytes.size = (size_t)(reader.bytes.at - section.bytes.data);
+            section.bytes.size -= reader.bytes.at[-1] == '\n';
+            *ret_section = section;
+            return STATUS_OK;
         }
     }
+    return statement_fail(&reader, 1, "a '}' is missing");
+}
+
+/* Reads the opening line of a text that has to be a single section with a name. */
+static enum status only_section_read(struct view text, char ret_name[MANIFEST_NAME_LENGTH_MAX + 1],
+                                     struct text_error *ret_error)
+{
+    struct statement_reader reader = {.bytes = reader_of(text), .error = ret_error};
+    bool is_open = false;
+
+    *ret_name = '\0';
+    while (reader.bytes.left) {
+        struct statement statement;
+
+        TRY(statement_read(&reader, &statement));
+        if (statement.opens && !*ret_name && statement.count == 2 &&
+            statement.words[1].text.size <= MANIFEST_NAME_LENGTH_MAX) {
+            (void)snprintf(ret_name, MANIFEST_NAME_LENGTH_MAX + 1, "%.*s",
+                           (int)statement.words[1].text.size,
+                           (const char *)statement.words[1].text.data);
+            is_open = true;
+        } else if (statement.opens || (!is_open && (statement.count > 0 || statement.closes))) {
+            return statement_fail(&reader, 1, "expected a single section with a name");
+        }
+        is_open &= !statement.closes;
+    }
+    return *ret_name && !is_open ? STATUS_OK
+                                 : statement_fail(&reader, 1, "expected a complete section");
+}
+
+/* --- a text while it is edited --- */
+
+struct editing {
+    struct view saved;
+    struct manifest *before;
+    struct bytes text; /* plain */
+    struct text_error *error;
+    const char *kind, *name; /* of the section that key_set() changes */
+};
+
+static void editing_free(struct editing *editing)
+{
+    manifest_cleanup(&editing->before);
+    bytes_free(&editing->text);
+}
+DEFINE_OWN_VALUE(editing, editing_free)
+
+static enum status editing_begin(struct editing *editing, struct view saved,
+                                 struct text_error *ret_error)
+{
+    *editing = (struct editing){.saved = saved, .error = ret_error, .kind = "manifest"};
+    TRY(manifest_text_open(saved, &editing->before, ret_error));
+    return plain_text_decode(saved, &editing->text, ret_error);
+}
+
+static enum status editing_end(const struct editing *editing, struct bytes *ret_text)
+{
+    OWN(manifest) struct manifest *after = NULL;
+
+    TRY(manifest_text_open(bytes_view(&editing->text), &after, editing->error));
+    return plain_text_encode_like(bytes_view(&editing->text), editing->saved,
+                                  MANIFEST_TEXT_SIZE_MAX, ret_text);
+}
+
+/* `old` is a part of the text, and may be empty. */
+static enum status part_replace(struct editing *editing, struct view old, struct view new)
+{
+    OWN(writer) struct writer writer = writer_new(MANIFEST_TEXT_SIZE_MAX);
+    const size_t offset = (size_t)(old.data - editing->text.data);
+
+    writer_view(&writer, (struct view){editing->text.data, offset});
+    writer_view(&writer, new);
+    writer_view(&writer,
+                (struct view){old.data + old.size, editing->text.size - offset - old.size});
+    bytes_free(&editing->text);
+    return writer_take(&writer, &editing->text);
+}
+
+/* Sets `KEY = VALUE` or `KEY WORD = VALUE`. A new line comes last in the section, and NULL as the
+ * value removes the line. */
+static enum status key_set(struct editing *editing, const char *key, const char *word,
+                           const char *value)
+{
+    struct statement_reader reader = {.error = editing->error};
+    struct section_text section = {.first_line = 0};
+    char added[256] = "";
+
+    TRY(section_find(bytes_view(&editing->text), editing->kind, editing->name, &section,
+                     editing->error));
+    for (reader.bytes = reader_of(section.bytes); reader.bytes.left;) {
+        struct statement statement;
+        struct view line;
+
+        TRY(line_read(&reader, &statement, &line));
+        if (statement.assigns && has_words(&statement, key, word)) {
+            return value ? part_replace(editing, statement.value.text, view_string(value))
+                         : part_replace(editing, line, view_string(""));
+        }
+    }
+    if (value) {
+        (void)snprintf(added, sizeof added, "    %s%s%s = %s\n", key, word ? " " : "",
+                       word ? word : "", value);
+    }
+    return part_replace(editing, (struct view){section.closing.data, 0}, view_string(added));
+}
+
+static enum status number_set(struct editing *editing, const char *key, uint64_t number)
+{
+    char text[24];
+
+    (void)snprintf(text, sizeof text, "%" PRIu64, number);
+    return number == 0 ? STATUS_OK : key_set(editing, key, NULL, text);
+}
+
+static enum status tpm_name_set(struct editing *editing, const char *key,
+                                const struct tpm_name *name)
+{
+    char text[HEX_SIZE(TPM_NAME_SIZE_MAX)];
+
+    hex_encode(tpm_name_view(name), text);
+    return name->size == 0 ? STATUS_OK : key_set(editing, key, NULL, text);
+}
+
+enum status manifest_edit_head(struct view text, const struct manifest_head *head,
+                               struct bytes *ret_text, struct text_error *ret_error)
+{
+    OWN(editing) struct editing editing = {0};
+
+    TRY(editing_begin(&editing, text, ret_error));
+    TRY(number_set(&editing, "version", head->version));
+    TRY(number_set(&editing, "epoch", head->epoch));
+    if (head->not_after_s != 0) {
+        TRY(key_set(&editing, "not_after", NULL, time_show(head->not_after_s).text));
+    }
+    return editing_end(&editing, ret_text);
+}
+
+/* --- hosts --- */
+
+static enum status tpm_name_read(const struct statement_reader *reader, const struct word *word,
+                                 struct tpm_name *ret_name)
+{
+    char text[HEX_SIZE(TPM_NAME_SIZE_MAX)];
+    uint8_t bytes[TPM_NAME_SIZE_MAX];
+    const size_t size = word->text.size / 2;
+
+    (void)snprintf(text, sizeof text, "%.*s", (int)word->text.size, (const char *)word->text.data);
+    return word->text.size < sizeof text && hex_decode(text, bytes, size) == STATUS_OK &&
+                   tpm_name_of_view((struct view){bytes, size}, ret_name) == STATUS_OK
+               ? STATUS_OK
+               : statement_fail(reader, word->column, "expected a TPM name in hexadecimal");
+}
+
+enum status manifest_identity_parse(struct view text, struct manifest_identity *ret_identity,
+                                    struct text_error *ret_error)
+{
+    struct statement_reader reader = {.bytes = reader_of(text), .error = ret_error};
+    struct manifest_identity identity = {.name = ""};
+    bool is_member = false;
+
+    TRY(only_section_read(text, identity.name, ret_error));
+    while (reader.bytes.left) {
+        struct statement statement;
+
+        TRY(statement_read(&reader, &statement));
+        is_member |= statement.opens && has_words(&statement, "member", identity.name);
+        if (statement.assigns && has_words(&statement, "ek", NULL)) {
+            TRY(tpm_name_read(&reader, &statement.value, &identity.ek_name));
+        } else if (statement.assigns && has_words(&statement, "ak", NULL)) {
+            TRY(tpm_name_read(&reader, &statement.value, &identity.ak_name));
+        }
+    }
+    if (identity.ek_name.size == 0 || is_member != (identity.ak_name.size > 0)) {
+        return statement_fail(&reader, 1, "expected a node's `ek`, or a member's `ek` and `ak`");
+    }
+    if (strcmp(identity.name, "NAME") == 0) {
+        identity.name[0] = '\0';
+    }
+    *ret_identity = identity;
     return STATUS_OK;
+}
+
+/* Finds the key that `replaces` has to name. */
+static enum status replaced_key_find(const struct manifest *manifest,
+                                     const struct manifest_identity *host,
+                                     struct tpm_name *ret_name, struct refusal *ret_refusal)
+{
+    const struct manifest_member *member = manifest_member_by_name(manifest, host->name);
+    const struct manifest_node *node = manifest_node_by_name(manifest, host->name);
+    const bool is_member = host->ak_name.size > 0;
+
+    if (member && !is_member) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND,
+                      "%s is a member, not a node: give the output of `tcd --show-identity` to "
+                      "`tccpctl perimeter edit MANIFEST --replace FILE`",
+                      host->name);
+    }
+    if (is_member ? !member : !node) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the manifest has no %s %s",
+                      is_member ? "member" : "node", host->name);
+    }
+    *ret_name = member ? member->ak_name : node->ek_name;
+    if (tpm_name_equal(ret_name, member ? &host->ak_name : &host->ek_name)) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "%s has this TPM already", host->name);
+    }
+    if (node && node->replaces.size > 0) {
+        return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS,
+                      "node %s has a `replaces` already: take it out once that version is in force",
+                      host->name);
+    }
+    return STATUS_OK;
+}
+
+enum status manifest_edit_replace(struct view text, const struct manifest_identity *host,
+                                  struct bytes *ret_text, struct text_error *ret_error,
+                                  struct refusal *ret_refusal)
+{
+    OWN(editing) struct editing editing = {0};
+    struct tpm_name replaced = {.size = 0};
+
+    TRY(editing_begin(&editing, text, ret_error));
+    TRY(replaced_key_find(editing.before, host, &replaced, ret_refusal));
+    TRY(number_set(&editing, "version", editing.before->version + 1));
+    editing.kind = host->ak_name.size > 0 ? "member" : "node";
+    editing.name = host->name;
+    TRY(tpm_name_set(&editing, "ek", &host->ek_name));
+    TRY(tpm_name_set(&editing, "ak", &host->ak_name));
+    TRY(tpm_name_set(&editing, "replaces", &replaced));
+    return editing_end(&editing, ret_text);
+}
+
+/* --- policies --- */
+
+enum status manifest_edit_policy(struct view text, struct view policy, struct bytes *ret_text,
+                                 struct text_error *ret_error, struct refusal *ret_refusal)
+{
+    OWN(editing) struct editing editing = {0};
+    char name[MANIFEST_NAME_LENGTH_MAX + 1];
+    struct section_text old = {.first_line = 0}, new = {.first_line = 0};
+    const struct manifest_policy *entry;
+    enum status status;
+
+    TRY(editing_begin(&editing, text, ret_error));
+    TRY(only_section_read(policy, name, ret_error));
+    entry = manifest_policy_by_name(editing.before, name);
+    if (!entry || section_find(policy, "policy", name, &new, ret_error) != STATUS_OK) {
+        return refuse(ret_refusal, REFUSAL_NOT_FOUND,
+                      "the manifest has no policy %s; that of its members is called %s", name,
+                      editing.before->member_policy->name);
+    }
+    if (entry->reference_count > 0) {
+        return refuse(ret_refusal, REFUSAL_WRONG_STATE,
+                      "policy %s names reference sets: use `tccpctl policy enable`", name);
+    }
+    TRY(section_find(bytes_view(&editing.text), "policy", name, &old, ret_error));
+    TRY(part_replace(&editing, old.bytes, new.bytes));
+    status = editing_end(&editing, ret_text);
+    if (status == STATUS_MALFORMED && ret_error->line >= old.first_line) {
+        ret_error->line = ret_error->line - old.first_line + new.first_line;
+    }
+    return status;
 }
 
 enum status manifest_edit_reference(struct view text, const char *policy, const struct digest *set,
                                     const char *value, uint64_t version, struct bytes *ret_text,
                                     struct text_error *ret_error, struct refusal *ret_refusal)
 {
-    OWN(manifest) struct manifest *before = NULL;
+    OWN(editing) struct editing editing = {0};
     OWN(manifest) struct manifest *after = NULL;
-    OWN(writer) struct writer writer = writer_new(MANIFEST_TEXT_SIZE_MAX);
-    OWN(bytes) struct bytes plain = {0}, edited = {0};
-    struct hex_digest name = hex_digest(set);
+    const struct hex_digest name = hex_digest(set);
     const struct manifest_policy *entry;
 
-    *ret_error = (struct text_error){.message = ""};
-    TRY(compile(text, &before, ret_error, ret_refusal));
-    entry = manifest_policy_by_name(before, policy);
+    TRY(editing_begin(&editing, text, ret_error));
+    entry = manifest_policy_by_name(editing.before, policy);
     if (!entry) {
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "the manifest has no policy %.63s", policy);
     }
@@ -211,15 +346,14 @@ enum status manifest_edit_reference(struct view text, const char *policy, const 
         return refuse(ret_refusal, REFUSAL_NOT_FOUND, "policy %s does not name %s", policy,
                       name.text);
     }
-    TRY(plain_text_decode(text, &plain, ret_error));
-    TRY(edit_reference(bytes_view(&plain), policy, name.text, value, version, &writer, ret_error));
-    TRY(writer_take(&writer, &edited));
-    TRY(compile(bytes_view(&edited), &after, ret_error, ret_refusal));
-    entry = manifest_policy_by_name(after, policy);
-    ASSERT(entry);
-    if (digest_equal(&entry->digest, &manifest_policy_by_name(before, policy)->digest)) {
+    TRY(number_set(&editing, "version", version));
+    editing.kind = "policy";
+    editing.name = policy;
+    TRY(key_set(&editing, "reference", name.text, value));
+    TRY(manifest_text_open(bytes_view(&editing.text), &after, ret_error));
+    if (digest_equal(&entry->digest, &manifest_policy_by_name(after, policy)->digest)) {
         return refuse(ret_refusal, REFUSAL_ALREADY_EXISTS, "policy %s names %s in that way already",
                       policy, name.text);
     }
-    return plain_text_encode_like(bytes_view(&edited), text, MANIFEST_TEXT_SIZE_MAX, ret_text);
+    return editing_end(&editing, ret_text);
 }

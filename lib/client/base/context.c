@@ -145,7 +145,7 @@ enum exit_code client_fail(const struct client_context *client, enum exit_code e
 enum exit_code client_refuse(const struct client_context *client, const char *what,
                              const struct refusal *refusal)
 {
-    /* One refusal serves nodes and members, and `node replace` only nodes. */
+    /* One refusal serves nodes and members, and its own hint is the one for nodes. */
     bool is_member = wire_cause_of(refusal) == WIRE_CAUSE_MEMBER_REPLACED;
 
     return client_refuse_with(client, what, refusal,

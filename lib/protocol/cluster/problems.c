@@ -297,12 +297,14 @@ static void look_at_expired_manifest(const struct finder *finder)
 {
     if (is_cut_off(finder->status)) {
         tell(finder, PROBLEM_MANIFEST_EXPIRED, "",
-             "sign a newer one (`tccpctl ete sign MANIFEST --key KEY`), and use it in each step "
+             "run `tccpctl perimeter edit MANIFEST --validity 365d`, sign it (`tccpctl ete sign "
+             "MANIFEST --key KEY`), and use it in each step "
              "that renews the endorsement",
              "the manifest has expired, and so has the endorsement");
     } else {
         tell(finder, PROBLEM_MANIFEST_EXPIRED, "",
-             "sign a newer one (`tccpctl ete sign MANIFEST --key KEY`), then run `tccpctl "
+             "run `tccpctl perimeter edit MANIFEST --validity 365d`, sign it (`tccpctl ete sign "
+             "MANIFEST --key KEY`), then run `tccpctl "
              "perimeter apply SIGNED`",
              "the manifest has expired, which blocks new nodes, launches, restarts and migrations");
     }
@@ -325,7 +327,8 @@ static void look_at_documents(const struct finder *finder)
     } else if (status->manifest_not_after_s && status->manifest_not_after_s < soon_s) {
         time_said_print(status->manifest_not_after_s, end);
         tell(finder, PROBLEM_MANIFEST_ENDS, "",
-             "sign a newer one (`tccpctl ete sign MANIFEST --key KEY`), then run `tccpctl "
+             "run `tccpctl perimeter edit MANIFEST --validity 365d`, sign it (`tccpctl ete sign "
+             "MANIFEST --key KEY`), then run `tccpctl "
              "perimeter apply SIGNED`",
              "the manifest expires at %s", end);
     }

@@ -124,7 +124,7 @@ applies() {
     perimeter_sign
     run -1 perimeter_ctl perimeter apply "$perimeter/manifest.signed" -o json
     [[ $output == *undeclared-replacement* ]]
-    [[ $output == *"node replace"* ]]
+    [[ $output == *"previous "?"ek"?" to the node's section"* ]]
     node_is n1 live
     cp "$perimeter/before" "$perimeter/manifest"
 }

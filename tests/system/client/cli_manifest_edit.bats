@@ -160,3 +160,79 @@ compute_make() {
     contains "$errors" "--others-until"
     cmp before.txt "$text"
 }
+
+# edit ARGUMENT...: runs `perimeter edit` on the text of compute_make.
+edit() {
+    t perimeter edit ete/manifest-1.txt "$@"
+}
+
+@test "perimeter edit changes nothing if one of its changes is wrong" {
+    compute_make
+    cp ete/manifest-1.txt before.txt
+    printf '# Learned.\npolicy members {\n    pcr 0 = %s\n}\n' "$(digest new)" >good
+    edit --policy good --epoch 0
+    expect 64
+    edit --policy <(sed 's/members/member/' good)
+    expect 4
+    contains "$errors" "that of its members is called members"
+    edit --policy <(sed 's/members/compute/' good)
+    expect 1
+    contains "$errors" "policy enable"
+    sed 's/pcr 0 = /&z/' good >bad
+    edit --policy bad
+    expect 1
+    contains "$errors" "bad:3:"
+    printf 'operator eve {\n}\n' | cat good - >bad
+    edit --policy bad
+    expect 1
+    contains "$errors" "bad:5:1: expected a single section"
+    edit --replace good
+    expect 1
+    contains "$errors" "is not a machine's identity"
+    printf 'node NAME {\n    ek = 000b%s\n    policy = POLICY\n}\n' "$(digest n1)" | tee n1 n2 >tc1
+    edit --replace n1
+    expect 1
+    contains "$errors" "has this TPM already"
+    edit --replace n2
+    expect 4
+    edit --replace tc1
+    expect 4
+    contains "$errors" "is a member, not a node"
+    cmp before.txt ete/manifest-1.txt
+    t ete sign ete/manifest-1.txt --key ete/key-1.pem --yes
+    t perimeter edit ete/manifest-1.signed
+    expect 1
+    contains "$errors" "is signed"
+}
+
+@test "perimeter edit makes one next version of all its changes, and keeps comments, CRLF and the BOM" {
+    local text=ete/manifest-1.txt
+
+    compute_make
+    sed -i '1s/^/\xef\xbb\xbf# Ours.\r\n/; s/version = 1/& # Raised by hand./; s/2090-01-01/2021-01-01/; s/$/\r/' "$text"
+    cp "$text" before.txt
+    printf 'policy members {\r\n    pcr 0 = %s\r\n}' "$(digest new)" >members.policy
+    printf 'member NAME {\n    ek = 000b%s\n    ak = 000b%s\n    address = HOST:7440\n}\n' "$(digest a)" "$(digest b)" \
+        >tc1.example
+    printf 'node n1 {\n    ek = 000b%s\n    policy = POLICY\n}\n' "$(digest c)" >entry
+    edit --validity 30d --epoch next --policy members.policy --replace tc1.example --replace entry -o json
+    expect 0
+    [ "$(json '[.version, .epoch, (.not_after | fromdate - now) / 86400 | round] | @csv')" = 2,2,30 ]
+    contains "$errors" "~ member tc1    REPLACED"
+    contains "$errors" "~ node n1    REPLACED"
+    [ "$(head -n 1 "$text")" = $'\xef\xbb\xbf# Ours.\r' ]
+    [ "$(grep -cv $'\r$' "$text")" = 0 ]
+    grep -q 'version = 2 # Raised by hand' "$text"
+    grep -q 'address = 127.0.0.1:7001' "$text"
+    [ "$(grep pcr "$text")" = "    pcr 0 = $(digest new)"$'\r' ]
+    t ete sign "$text" --previous before.txt --key ete/key-1.pem --yes
+    expect 0
+    # The member is replaced once more, and an earlier epoch is restored.
+    sed -i "s/$(digest b)/$(digest d)/" tc1.example
+    edit --replace tc1.example --epoch 1 -o json
+    [ "$(json '[.version, .epoch] | @csv')" = 3,1 ]
+    grep -q "replaces = 000b$(digest b)" "$text"
+    t perimeter edit before.txt
+    expect 0
+    contains "$errors" "perimeter edit before.txt --validity"
+}

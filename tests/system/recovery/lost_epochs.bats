@@ -91,7 +91,7 @@ is_back() {
     # Only a trusted export lifts a cordon, and what the replaced seed has signed is not trusted.
     run -0 restores tc1 --audit replaced.audit
     grep 'repeat .*node-cordoned n1' <<<"$output"
-    [[ $output == *"epoch = 4"*"cluster rotate MANIFEST --old-epoch"* ]]
+    [[ $output == *"--epoch 4"*"cluster rotate MANIFEST --old-epoch"* ]]
     power_cut tc1
     for name in tc1 tc2; do
         perimeter_start $name

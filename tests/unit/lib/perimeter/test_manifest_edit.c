@@ -25,14 +25,23 @@ static struct manifest *manifest_of(struct view text)
     return manifest;
 }
 
+static enum status node_replace(struct view text, const char *node, const struct tpm_name *ek,
+                                struct bytes *ret_text, struct text_error *ret_error,
+                                struct refusal *ret_refusal)
+{
+    struct manifest_identity host = {.ek_name = *ek};
+
+    (void)snprintf(host.name, sizeof host.name, "%s", node);
+    return manifest_edit_replace(text, &host, ret_text, ret_error, ret_refusal);
+}
+
 static enum refusal_code refused(struct view text, const char *node, const struct tpm_name *ek)
 {
     OWN(bytes) struct bytes edited = {0};
     struct text_error error;
     struct refusal refusal = {.code = REFUSAL_NONE};
 
-    assert_int_equal(manifest_edit_replace(text, node, ek, &edited, &error, &refusal),
-                     STATUS_REFUSED);
+    assert_int_equal(node_replace(text, node, ek, &edited, &error, &refusal), STATUS_REFUSED);
     return refusal.code;
 }
 
@@ -49,9 +58,8 @@ TEST(what_cannot_be_replaced_is_refused)
     assert_int_equal(
         refused(bytes_view(&text), "n1", &manifest_node_by_name(manifest, "n1")->ek_name),
         REFUSAL_ALREADY_EXISTS);
-    assert_int_equal(
-        manifest_edit_replace(view_string("node n1 {\n"), "n1", &new_ek, &edited, &error, NULL),
-        STATUS_MALFORMED);
+    assert_int_equal(node_replace(view_string("node n1 {\n"), "n1", &new_ek, &edited, &error, NULL),
+                     STATUS_MALFORMED);
     assert_int_equal(error.line, 1);
 }
 
@@ -69,8 +77,7 @@ TEST(one_node_is_replaced_and_nothing_else_is_touched)
 
     assert_true(asprintf(&commented, "# what we run, version = 9\n%.*s# the end", (int)text.size,
                          (const char *)text.data) > 0);
-    assert_ok(
-        manifest_edit_replace(view_string(commented), "n1", &new_ek, &edited, &error, &refusal));
+    assert_ok(node_replace(view_string(commented), "n1", &new_ek, &edited, &error, &refusal));
     assert_memory_equal(edited.data, "# what we run, version = 9\n", 27);
     assert_memory_equal(edited.data + edited.size - 9, "# the end", 9);
     after = manifest_of(bytes_view(&edited));
@@ -110,7 +117,7 @@ TEST(an_undeclared_replacement_is_refused)
     struct text_error error;
     struct refusal refusal = {.code = REFUSAL_NONE};
 
-    assert_ok(manifest_edit_replace(bytes_view(&text), "n1", &new_ek, &edited, &error, &refusal));
+    assert_ok(node_replace(bytes_view(&text), "n1", &new_ek, &edited, &error, &refusal));
     drop_line(&edited, "replaces =");
     after = manifest_of(bytes_view(&edited));
     assert_int_equal(manifest_replacements_check(before, after, &refusal), STATUS_REFUSED);
