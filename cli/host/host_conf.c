@@ -4,6 +4,7 @@
 #include "cli/common/passphrase.h"
 
 #include "lib/appliance/ceph_names.h"
+#include "lib/appliance/host_network.h"
 #include "lib/appliance/signed_variable.h"
 #include "lib/attest/certificate_list.h"
 #include "lib/base/text.h"
@@ -317,7 +318,8 @@ enum exit_code host_conf_load(const struct cli *cli, const char *path,
     status = writer_take(&record, &ret_conf->record);
     CLI_TRY(cli_check(cli, "pack the configuration and its files", status));
     if (host_settings_parse(bytes_view(&ret_conf->record), image->role, &ret_conf->settings,
-                            &fault) != STATUS_OK) {
+                            &fault) != STATUS_OK ||
+        host_network_review(&ret_conf->settings, &fault) != STATUS_OK) {
         return report_key(&packing, fault.setting, "", fault.text);
     }
     coordinators_review(&packing);

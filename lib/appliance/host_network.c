@@ -415,6 +415,49 @@ enum status host_network_plan(const struct host_settings *settings,
     return routes_add(&planning);
 }
 
+/* Whether it is the first or last address of that IPv4 network. A /31 or /32 reserves neither. */
+static bool is_reserved(const struct ip_prefix *prefix, const struct ip_address *address)
+{
+    struct reader reader = reader_of(ip_address_view(address));
+    uint32_t mask, host;
+
+    if (address->size != IP4_SIZE || prefix->length > 30 || !ip_prefix_contains(prefix, address)) {
+        return false;
+    }
+    mask = UINT32_MAX >> prefix->length;
+    host = reader_u32(&reader) & mask;
+    return host == 0 || host == mask;
+}
+
+enum status host_network_review(const struct host_settings *settings,
+                                struct setting_fault *ret_fault)
+{
+    struct host_network network;
+
+    TRY(host_network_plan(settings, &network, ret_fault));
+    for (size_t i = 0; i < network.address_count; i++) {
+        const struct ip_prefix *own = &network.addresses[i].prefix;
+
+        if (is_reserved(own, &own->address)) {
+            return setting_fault_set(ret_fault, SETTING_ADDRESSES,
+                                     "%s is the network's own or broadcast address, not a host's",
+                                     ip_prefix_show(own).text);
+        }
+        for (size_t k = 0; k < network.route_count; k++) {
+            const struct ip_address *gateway = &network.routes[k].gateway;
+
+            if (is_reserved(own, gateway) ||
+                view_equal(ip_address_view(gateway), ip_address_view(&own->address))) {
+                return setting_fault_set(ret_fault, SETTING_ADDRESSES,
+                                         "%s cannot be the gateway of %s: it has to be another "
+                                         "host of that network",
+                                         ip_address_show(gateway).text, ip_prefix_show(own).text);
+            }
+        }
+    }
+    return STATUS_OK;
+}
+
 /* --- commands --- */
 
 static void interface_create(const struct host_network *network, size_t index, struct writer *text)

@@ -62,6 +62,11 @@ WARN_UNUSED enum status host_network_plan(const struct host_settings *settings,
                                           struct host_network *ret_network,
                                           struct setting_fault *ret_fault);
 
+/* Finds addresses that are typing mistakes. It is for new settings only, because a host has to boot
+ * with whatever it has once accepted. */
+WARN_UNUSED enum status host_network_review(const struct host_settings *settings,
+                                            struct setting_fault *ret_fault);
+
 /* Writes the lines for `ip -batch` that set the network up, once its NICs have their names. */
 void host_network_write(const struct host_network *network, struct writer *text);
 /* Writes the lines that replace one lease by another. Either may be without an address. */

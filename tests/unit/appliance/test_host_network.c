@@ -13,6 +13,7 @@ struct planned {
     enum status status;
     struct setting_fault fault;
     struct host_network network;
+    enum status review;
 };
 
 /* `text` is "KEY VALUE;KEY VALUE;...". */
@@ -39,6 +40,7 @@ static struct planned plan(const char *text)
                                          &settings, &planned.fault);
     if (planned.status == STATUS_OK) {
         assert_ok(host_network_plan(&settings, &planned.network, &planned.fault));
+        planned.review = host_network_review(&settings, &planned.fault);
     }
     return planned;
 }
@@ -100,6 +102,29 @@ TEST(a_network_that_cannot_work_is_refused_with_its_cause)
             fail_msg("%s: %s", cases[i][0],
                      planned.status == STATUS_OK ? "accepted" : planned.fault.text);
         }
+    }
+}
+
+TEST(a_mistyped_address_fails_the_review_but_a_host_that_has_it_still_boots)
+{
+    static const char *const cases[][2] = {
+        {"addresses 192.0.2.0/24;", "192.0.2.0/24 is the network's own"},
+        {"addresses 192.0.2.127/25;", "or broadcast address"},
+        {ADDRESS "gateway 192.0.2.5;", "192.0.2.5 cannot be the gateway"},
+        {ADDRESS "gateway 192.0.2.255;", "192.0.2.255 cannot be the gateway"},
+        {ADDRESS "routes 10.0.0.0/8=192.0.2.0;", "192.0.2.0 cannot be the gateway"},
+        {"addresses 2001:db8::5/64;gateway6 2001:db8::5;", "cannot be the gateway"},
+        {"addresses 192.0.2.255/23;gateway 192.0.3.0;", NULL},
+        {"addresses 192.0.2.0/31;gateway 192.0.2.1;", NULL},
+        {"addresses 192.0.2.255/32;gateway 192.0.2.0;", NULL},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct planned planned = plan(cases[i][0]);
+
+        assert_ok(planned.status);
+        assert_int_equal(planned.review == STATUS_OK, !cases[i][1]);
+        assert_true(!cases[i][1] || strstr(planned.fault.text, cases[i][1]));
     }
 }
 
