@@ -1,5 +1,6 @@
 #include "tcd/check_command.h"
 
+#include "lib/base/time_text.h"
 #include "lib/checkup/machine.h"
 #include "lib/checkup/network.h"
 #include "lib/checkup/process.h"
@@ -73,15 +74,46 @@ static const struct manifest *newer_manifest(const struct in_force *configured,
                : configured->bundle->manifest;
 }
 
+/* Returns whether the members have stopped listening, because their endorsement is not valid. */
+static bool dates_check(struct checkup *checkup, const struct in_force *configured,
+                        const struct in_force *stored)
+{
+    const struct manifest *manifest = newer_manifest(configured, stored);
+    const struct bundle *bundle = configured->bundle;
+
+    if (stored && stored->bundle->has_endorsement && !bundle->endorsed &&
+        (stored->bundle->endorsed || !bundle->has_endorsement ||
+         in_force_is_older(configured, stored))) {
+        bundle = stored->bundle;
+    }
+    if (time_wall_s() > manifest->not_after_s) {
+        checkup_error(
+            checkup, "manifest-expired",
+            CHECKUP_TEXT("the manifest expired at %s", time_show(manifest->not_after_s).text),
+            refusal_hint(REFUSAL_MANIFEST_EXPIRED));
+    }
+    if (!bundle->has_endorsement || bundle->endorsed) {
+        return false;
+    }
+    checkup_error(
+        checkup, "endorsement-invalid",
+        CHECKUP_TEXT("this member's endorsement is valid only from %s to %s",
+                     time_show(bundle->endorsement.not_before_s).text,
+                     time_show(bundle->endorsement.not_after_s).text),
+        "check this host's clock; if the others have been renewed, install the bundle "
+        "from `tccpctl perimeter show --out FILE`; otherwise, " ENDORSEMENT_EXPIRED_REMEDY);
+    return true;
+}
+
 static void addresses_check(struct checkup *checkup, const struct config *config,
                             const struct manifest *manifest, const struct manifest_member *self,
-                            bool is_running)
+                            bool is_running, bool checks_others)
 {
     checkup_own_address(checkup, *config->listen ? config->listen : self->address,
                         "the setting listen", is_running);
     checkup_own_address(checkup, *config->raft_listen ? config->raft_listen : self->raft_address,
                         "the setting raft-listen", is_running);
-    for (size_t i = 0; i < manifest->member_count; i++) {
+    for (size_t i = 0; checks_others && i < manifest->member_count; i++) {
         if (&manifest->members[i] != self) {
             checkup_member_address(checkup, manifest->members[i].address, "the manifest");
             checkup_member_address(checkup, manifest->members[i].raft_address, "the manifest");
@@ -119,10 +151,12 @@ static void membership_check(struct checkup *checkup, const struct config *confi
     const bool has_tpm = checkup_tpm(checkup, source, is_running, &tpm, &identity);
     const struct manifest_member *self;
     const struct manifest *manifest;
+    bool is_cut_off;
 
     if (!configured) {
         return;
     }
+    is_cut_off = dates_check(checkup, configured, stored);
     manifest = newer_manifest(configured, stored);
     self = manifest_member_by_name(manifest, config->member);
     if (!self) {
@@ -135,7 +169,7 @@ static void membership_check(struct checkup *checkup, const struct config *confi
     if (has_tpm) {
         identity_check(checkup, manifest, self, tpm, &identity);
     }
-    addresses_check(checkup, config, manifest, self, is_running);
+    addresses_check(checkup, config, manifest, self, is_running, !is_cut_off);
 }
 
 bool member_checkup_run(const char *config_path)

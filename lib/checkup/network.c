@@ -64,7 +64,8 @@ void checkup_member_address(struct checkup *checkup, const char *address, const 
         checkup_error(
             checkup, "member-unreachable",
             CHECKUP_TEXT("cannot connect to the member at %s: %s", address, strerror(error)),
-            CHECKUP_TEXT("a member listens only once it is in a cluster; if that one is, start tcd "
+            CHECKUP_TEXT("a member listens only while it is in a cluster and endorsed, which "
+                         "`tccpctl cluster status` shows there; otherwise start tcd "
                          "there, open TCP port %u in the firewall, or correct %s",
                          parsed.port, source));
     }
