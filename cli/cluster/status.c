@@ -339,7 +339,7 @@ enum exit_code status_run(struct cli *cli)
     }
     object = status_value(response->status,
                           is_at_leader ? members->members : response->status->members, &lists);
-    if (*response->status->leader) {
+    if (reaches_leader) {
         const bool is_known = is_at_leader && policy_store_list(session, &references) == EXIT_DONE;
 
         problems_find_in_references(is_known ? references->references : NULL, problem_add, &lists);

@@ -526,7 +526,8 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
     if (has_next && vm->in_place_backup_s == 0) {
         value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
     }
-    if (!vm->disk_lasts && vm->needs_consent && vm_has_ended(vm)) {
+    if (!vm->disk_lasts && (vm->needs_consent || vm->forgotten_policy_number != 0) &&
+        vm_has_ended(vm)) {
         value_set_string(object, "next", vm_hint_to_run(vm, vm->name).text);
         return;
     }

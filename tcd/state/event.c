@@ -306,7 +306,8 @@ void event_from_entry(const struct registry *registry, const struct audit_entry 
                       struct cluster_event *ret_event)
 {
     const struct vm *vm = digest_is_zero(&entry->vm) ? NULL : registry_vm(registry, &entry->vm);
-    const bool is_loss = kind == COMMAND_VM_STOPPED && vm && vm->state == VM_LOST;
+    const bool is_loss =
+        (kind == COMMAND_VM_STOPPED || kind == COMMAND_VM_LOCATED) && vm && vm->state == VM_LOST;
     struct view subjects[ABOUT_COUNT] = {{0}};
     const struct disk *disk = NULL;
     struct digest actor;

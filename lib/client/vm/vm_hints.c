@@ -53,6 +53,14 @@ struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
     if (vm->rekey_phase != 0 && vm_has_ended(vm)) {
         return vm_hint_to_rekey(word);
     }
+    if (vm->forgotten_policy_number != 0 && (vm_has_ended(vm) || vm_is_saved(vm))) {
+        const struct phrase stop =
+            phrase_of("gives up any memory with `tccpctl vm stop %s`, and ", word);
+
+        return phrase_of(
+            "a recovery has forgotten its policy: an owner %sruns `tccpctl vm policy set %s`",
+            vm_is_in(vm, WIRE_VM_STOPPED) && !vm_is_saved(vm) ? "" : stop.text, word);
+    }
     if (vm_is_suspended(vm)) {
         return phrase_of("its health policy has suspended it: `tccpctl vm health %s` tells its "
                          "owner why, and `tccpctl vm resume %s` lets it run (--for 10m leaves "

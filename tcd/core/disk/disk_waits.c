@@ -5,6 +5,7 @@
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/in_place.h"
+#include "tcd/core/health/health.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rollback_marks.h"
@@ -47,9 +48,30 @@ static struct disk_wait of_refused_disk(const struct disk *disk)
                *name ? " --disk " : "", name);
 }
 
+static bool needs_owner(const struct vm *vm)
+{
+    return vm->recall.was_deleted || health_holds(vm) ||
+           (vm_was_cut_off(vm) && !vm->policy.may_restart);
+}
+
+static bool restarts_by_itself(const struct vm *vm)
+{
+    return vm->lost_with_node && vm->policy.may_restart && vm->forgotten_policy_number == 0 &&
+           !needs_owner(vm);
+}
+
 /* What follows once nothing is in the way. */
 static struct disk_wait next_step(const struct registry *registry, const struct vm *vm)
 {
+    if (vm->forgotten_policy_number != 0) {
+        const bool is_stopped = vm->state == VM_STOPPED && !suspension_is_saved(vm);
+
+        return say("a recovery has forgotten its policy: an owner %sruns `vm policy set %s`",
+                   is_stopped
+                       ? ""
+                       : say("gives up any memory with `vm stop %s`, and ", vm->name.text).text,
+                   vm->name.text);
+    }
     if (rollback_needs_consent(registry, vm) && !suspension_is_in_doubt(registry, vm)) {
         return say("its last changes may be lost: an owner starts it with `vm start %s "
                    "--accept-rollback`",
@@ -63,12 +85,12 @@ static struct disk_wait next_step(const struct registry *registry, const struct 
                    vm->name.text, suspension_is_in_doubt(registry, vm) ? " --accept-replay" : "",
                    vm->name.text);
     }
-    if (vm->lost_with_node && vm->policy.may_restart) {
+    if (restarts_by_itself(vm)) {
         return say("it starts again by itself; `vm start %s` does not wait for that",
                    vm->name.text);
     }
     return say("`vm start %s`%s starts it from its disk", vm->name.text,
-               vm->policy.may_restart || !vm_was_cut_off(vm) ? "" : " by its owner");
+               needs_owner(vm) ? " by its owner" : "");
 }
 
 /* Of a node that is revoked or out of the manifest. */
@@ -146,7 +168,7 @@ struct disk_wait disk_waits_for(const struct registry *registry, const struct vm
                          placement_reasons(registry, &demand, NULL, 0, names_nodes).text,
                          next_step(registry, vm).text);
     }
-    if (vm->lost_with_node && vm->policy.may_restart && !pending_is_to_restart(registry, vm) &&
+    if (restarts_by_itself(vm) && !pending_is_to_restart(registry, vm) &&
         !rollback_needs_consent(registry, vm)) {
         return say("it waits for a node that may still hold a copy of it; `vm start %s` does "
                    "without that copy's memory",
