@@ -168,7 +168,6 @@ nodeagent_tccp_fetch_SOURCES = \
 	%D%/image/fetch_call.h \
 	%D%/helpers/fetch/fetch_filter.c %D%/helpers/fetch/fetch_filter.h \
 	%D%/helpers/fetch/main.c \
-	%D%/image/reach.c %D%/image/reach.h \
 	%D%/helpers/fetch/store_link.c %D%/helpers/fetch/store_link.h \
 	%D%/helpers/fetch/upload.c %D%/helpers/fetch/upload.h
 nodeagent_tccp_fetch_CFLAGS = $(AM_CFLAGS) $(CURL_CFLAGS)
@@ -205,7 +204,6 @@ LINK_VM = nodeagent/libvm.a $(LINK_LAUNCHER) $(LINK_IMAGE) $(LINK_NET) $(JANSSON
 noinst_LIBRARIES += nodeagent/libregistrant.a
 nodeagent_libregistrant_a_SOURCES = \
 	%D%/config.c %D%/config.h \
-	%D%/image/reach.c %D%/image/reach.h \
 	%D%/pool/pool_settings.c %D%/pool/pool_settings.h \
 	%D%/registration/lease.c %D%/registration/lease.h \
 	%D%/registration/memory_files.c %D%/registration/memory_files.h \

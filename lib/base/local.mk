@@ -15,6 +15,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/histogram.h \
 	%D%/ip.c %D%/ip.h \
 	%D%/ip_range.c %D%/ip_range.h \
+	%D%/reach.c %D%/reach.h \
 	%D%/log.c %D%/log.h \
 	%D%/log_limit.c %D%/log_limit.h \
 	%D%/merkle.c %D%/merkle.h \

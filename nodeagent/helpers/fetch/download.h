@@ -2,8 +2,8 @@
 #ifndef TCCP_NODEAGENT_FETCH_DOWNLOAD_H
 #define TCCP_NODEAGENT_FETCH_DOWNLOAD_H
 
+#include "lib/base/reach.h"
 #include "nodeagent/image/fetch_call.h"
-#include "nodeagent/image/reach.h"
 
 enum { DOWNLOAD_WHY_SIZE = 200 };
 

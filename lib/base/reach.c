@@ -1,4 +1,4 @@
-#include "nodeagent/image/reach.h"
+#include "lib/base/reach.h"
 
 #include <string.h>
 

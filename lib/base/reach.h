@@ -4,8 +4,8 @@
  *
  *     public,10.1.0.0/16,!10.1.0.1        public addresses and that network, but not its router
  */
-#ifndef TCCP_NODEAGENT_FETCH_REACH_H
-#define TCCP_NODEAGENT_FETCH_REACH_H
+#ifndef TCCP_BASE_REACH_H
+#define TCCP_BASE_REACH_H
 
 #include "lib/base/ip.h"
 
