@@ -160,6 +160,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/health/health_checks.c %D%/reconcile/health/health_checks.h \
 	%D%/reconcile/health/health_verdicts.c %D%/reconcile/health/health_verdicts.h \
 	%D%/reconcile/host/host_reports.c %D%/reconcile/host/host_reports.h \
+	%D%/reconcile/host/placer.c %D%/reconcile/host/placer.h \
 	%D%/reconcile/image/download_waits.c %D%/reconcile/image/download_waits.h \
 	%D%/reconcile/image/image_search.c %D%/reconcile/image/image_search.h \
 	%D%/reconcile/image/store_logins.c %D%/reconcile/image/store_logins.h \

@@ -14,6 +14,7 @@
 #include "tcd/core/vm/vms.h"
 #include "tcd/reconcile/disk/blank_disks.h"
 #include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/host/placer.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/key/key_release.h"
 #include "tcd/reconcile/reconciler.h"
@@ -107,7 +108,7 @@ static struct placement_demand launch_demand(struct launch *launch)
                           asked->node, &launch->command);
     demand = placement_demand_of_launch(&launch->command);
     demand.new_disk_size += min_u64(asked->later_disk_size, DISK_SLOT_COUNT * DISK_SIZE_MAX);
-    return demand;
+    return placer_inform(launch->call->session->admin->reconciler->placer, demand);
 }
 
 static enum launch_history history_of(const Tccp__VmLaunch *asked)
@@ -194,6 +195,7 @@ static enum status launch_place(struct launch *launch, struct refusal *ret_refus
         return launch_without_place(launch, &demand, ret_refusal);
     }
     launch->placements++;
+    placer_reserve(session->admin->reconciler->placer, &launch->vm, node, &demand);
     registry_rest(registry, &command->rests);
     registry_rest_on_node(node, &command->rests);
     consensus_propose(session->admin->consensus, command, launch_committed, launch);
@@ -209,6 +211,7 @@ static void launch_committed(void *argument, enum status status, const struct ou
     const struct vm *launched;
     char vm[HEX_SIZE(SHA256_SIZE)];
 
+    placer_release(call->session->admin->reconciler->placer, &launch->vm);
     if (status == STATUS_OK && outcome->verdict == REFUSAL_STALE_VERSION &&
         launch->placements < PLACEMENT_COUNT_MAX) {
         status = launch_place(launch, &refusal);

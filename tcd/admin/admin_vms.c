@@ -14,6 +14,7 @@
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/disk/blank_disks.h"
+#include "tcd/reconcile/host/placer.h"
 #include "tcd/reconcile/inventory/unknown_vms.h"
 #include "tcd/reconcile/key/key_release.h"
 #include "tcd/reconcile/key/launch_proofs.h"
@@ -357,6 +358,7 @@ static void transfer_committed(void *argument, enum status status, const struct 
     Tccp__Done done = TCCP__DONE__INIT;
 
     free(argument);
+    placer_release(admin->reconciler->placer, &transfer.vm);
     if (status == STATUS_OK && outcome->verdict != REFUSAL_NONE) {
         admin_refuse_with(call, outcome->verdict, "%s", outcome->detail ? outcome->detail : "");
         return;
@@ -385,7 +387,10 @@ static void transfer_propose(struct transfer *transfer, const struct vm *vm,
 {
     const struct admin_call *call = transfer->call;
     const struct registry *registry = admin_registry(call->session->admin);
+    const struct placement_demand demand = placement_demand_of(
+        vm, transfer->purpose == ORDER_MIGRATE ? registry_node(registry, vm->owner.node) : NULL);
 
+    placer_reserve(call->session->admin->reconciler->placer, &vm->id, destination, &demand);
     command->actor = call->session->key_id;
     command->session = call->request->id->session;
     command->number = call->request->id->number;
@@ -472,7 +477,8 @@ void admin_vm_migrate(struct admin_call *call)
     } else if (!vm->policy.may_migrate) {
         refusal = refusal_make(REFUSAL_NO_PLACEMENT, PHRASE_MIGRATION_FORBIDDEN);
     } else {
-        demand = placement_demand_of(vm, registry_node(registry, vm->owner.node));
+        demand = placer_inform(call->session->admin->reconciler->placer,
+                               placement_demand_of(vm, registry_node(registry, vm->owner.node)));
         destination = admin_place(call->session, call->request->vm_migrate->node, &demand,
                                   vm->owner.node, &refusal);
     }
@@ -536,7 +542,8 @@ static void start_tried(void *argument, enum status status)
                                     admin_registry(call->session->admin), vm,
                                     &refusal) == STATUS_OK &&
                rescue_read(call->request->vm_start, &command, &refusal) == STATUS_OK) {
-        demand = placement_demand_of(vm, NULL);
+        demand =
+            placer_inform(call->session->admin->reconciler->placer, placement_demand_of(vm, NULL));
         demand.needs |= command.vm.rescue.size > 0 ? CAPABILITY_RESCUE_BOOTS : 0;
         destination =
             admin_place(call->session, call->request->vm_start->node, &demand, 0, &refusal);

@@ -6,6 +6,7 @@
 #define TCCP_TCD_NODE_LINK_H
 
 #include "lib/base/bytes.h"
+#include "lib/protocol/disk/storage_space.h"
 
 #include "proto/node.pb-c.h"
 
@@ -14,6 +15,7 @@ struct node_link {
     size_t (*queued_size)(void *argument, uint64_t registration_id);
     enum status (*send)(void *argument, uint64_t registration_id, Tccp__NodeMessageKind kind,
                         struct view payload);
+    struct storage_space (*space)(void *argument, uint64_t registration_id);
     void *argument;
 };
 
@@ -27,6 +29,13 @@ static inline bool node_link_reaches(const struct node_link *link, uint64_t regi
 static inline size_t node_link_queued_size(const struct node_link *link, uint64_t registration_id)
 {
     return link->queued_size(link->argument, registration_id);
+}
+
+/* The free space that was last reported on that connection; zeroes if there is none. */
+static inline struct storage_space node_link_space(const struct node_link *link,
+                                                   uint64_t registration_id)
+{
+    return link->space(link->argument, registration_id);
 }
 
 /* STATUS_NOT_FOUND while the node has no connection to this member. */

@@ -513,11 +513,17 @@ static enum status link_send(void *server, uint64_t registration_id, Tccp__NodeM
     return connection_send(session->connection, bytes_view(&frame));
 }
 
+static struct storage_space link_space(void *server, uint64_t registration_id)
+{
+    return node_server_space(server, registration_id);
+}
+
 struct node_link node_server_link(struct node_server *server)
 {
     return (struct node_link){.reaches = link_reaches,
                               .queued_size = link_queued_size,
                               .send = link_send,
+                              .space = link_space,
                               .argument = server};
 }
 

@@ -22,6 +22,7 @@
 #include "tcd/reconcile/fence/fencing.h"
 #include "tcd/reconcile/health/health_checks.h"
 #include "tcd/reconcile/host/host_reports.h"
+#include "tcd/reconcile/host/placer.h"
 #include "tcd/reconcile/image/download_waits.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/inventory/listed_copies.h"
@@ -55,6 +56,8 @@ static void on_decided(void *argument, const struct digest *id, enum command_kin
 
     if (kind == COMMAND_RESTART_AUTHORIZED) {
         fencing_restart_decided(reconciler->fencing);
+    } else if (kind == COMMAND_MIGRATION_AUTHORIZED) {
+        placer_release(reconciler->placer, id);
     }
     if (status != STATUS_OK || outcome->verdict != REFUSAL_NONE || !vm) {
         log_event(LOG_INFO, "vm-command-refused", "vm=%s kind=%s reason=\"%s\"",
@@ -139,6 +142,7 @@ static void carry_out(struct reconciler *reconciler, const struct pending *pendi
         fencing_revert(reconciler->fencing, vm, node);
         break;
     case PENDING_RESTART:
+        node = placer_improve(reconciler->placer, placement_demand_of(vm, NULL), node);
         fencing_restart(reconciler->fencing, vm, node);
         break;
     case PENDING_READOPT:
@@ -376,7 +380,9 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->cleanup = disk_cleanup_new(context, self->exports, self->listings);
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
-    self->migrations = migrations_new(context, self->keys, self->snapshots, config->leases);
+    self->placer = placer_new(context);
+    self->migrations =
+        migrations_new(context, self->keys, self->snapshots, self->placer, config->leases);
     self->grants = grants_new(context, self->keys);
     self->guests = guest_control_new(context);
     self->health = health_checks_new(context, self->migrations);
@@ -395,6 +401,7 @@ static void parts_clear(struct reconciler *reconciler, enum status status)
     copy_requests_clear(reconciler->copy_requests, status);
     disk_listings_clear(reconciler->listings);
     host_reports_clear(reconciler->hosts, status);
+    placer_clear(reconciler->placer);
     image_search_clear(reconciler->images, status);
     vm_search_clear(reconciler->search);
     rollback_claims_clear(reconciler->claims);

@@ -50,6 +50,7 @@ struct reconciler {
     struct disk_cleanup *cleanup;
     struct checkpoints *checkpoints;
     struct host_reports *hosts;
+    struct placer *placer;
     struct migrations *migrations;
     struct grants *grants;
     struct guest_control *guests;

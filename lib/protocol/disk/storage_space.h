@@ -1,6 +1,6 @@
 /*
  * The free space of a node's directories, which the node reports with each renewal. It is only the
- * node's word, and serves monitoring: no decision of the coordinator depends on it.
+ * node's word. It serves monitoring and the choice of a node, and nothing that protects a key.
  */
 #ifndef TCCP_PROTOCOL_STORAGE_SPACE_H
 #define TCCP_PROTOCOL_STORAGE_SPACE_H
@@ -22,6 +22,12 @@ struct storage_space {
 static inline bool directory_space_is_low(const struct directory_space *space)
 {
     return space->free < space->size / 10;
+}
+
+/* Less than a twentieth is free, and less than 1 GiB. */
+static inline bool directory_space_is_full(struct directory_space space)
+{
+    return space.free < space.size / 20 && space.free < UINT64_C(1) << 30;
 }
 
 static inline bool storage_space_is_low(const struct storage_space *space)

@@ -237,7 +237,7 @@ bool placement_shares_disk(const struct node *node, const struct launch_policy *
 }
 
 /* A local disk stays one wherever it goes. */
-static uint64_t space_needed(const struct node *node, const struct placement_demand *demand)
+uint64_t placement_space_needed(const struct node *node, const struct placement_demand *demand)
 {
     if (demand->moving) {
         return demand->moving_size;
@@ -251,7 +251,8 @@ static uint64_t space_needed(const struct node *node, const struct placement_dem
  * because the place of a disk is decided for good. */
 static bool lacks_directory(const struct node *node, const struct placement_demand *demand)
 {
-    const bool is_local = demand->disk_node_until_s == UINT64_MAX || space_needed(node, demand) > 0;
+    const bool is_local =
+        demand->disk_node_until_s == UINT64_MAX || placement_space_needed(node, demand) > 0;
     /* A disk stays shared after an owner has forbidden migration. */
     const bool is_shared = demand->storage || demand->policy->may_migrate;
 
@@ -269,6 +270,13 @@ static bool has_leftover_on(const struct vm *vm, const struct node *node)
     return false;
 }
 
+static struct node_outlook outlook_on(const struct node *node,
+                                      const struct placement_demand *demand)
+{
+    return demand->outlook ? demand->outlook(demand->outlook_argument, node)
+                           : (struct node_outlook){0};
+}
+
 static bool is_bound(const struct registry *registry, const struct placement_demand *demand)
 {
     return registry_now(registry).steady_s < demand->disk_node_until_s;
@@ -277,6 +285,7 @@ static bool is_bound(const struct registry *registry, const struct placement_dem
 enum objection placement_objection(const struct registry *registry, const struct node *node,
                                    const struct placement_demand *demand)
 {
+    const uint64_t space_needed = placement_space_needed(node, demand);
     enum objection objection;
 
     if (is_bound(registry, demand) && node->id != demand->disk_node) {
@@ -309,8 +318,11 @@ enum objection placement_objection(const struct registry *registry, const struct
     if (demand->moving && has_leftover_on(demand->moving, node)) {
         return OBJECTION_LEFTOVER;
     }
-    if (placement_disk_space_left(node) < space_needed(node, demand)) {
+    if (placement_disk_space_left(node) < space_needed) {
         return OBJECTION_DISK_SPACE;
+    }
+    if (space_needed > 0 && directory_space_is_full(outlook_on(node, demand).space)) {
+        return OBJECTION_DISK_FULL;
     }
     if (demand->runs_on && cpu_differs(demand->platform.cpu, &demand->runs_on->host, &node->host)) {
         return OBJECTION_CPU;
@@ -342,15 +354,61 @@ static int cpu_certainty(const struct node *node)
     return node_has(node, CAPABILITY_CPU_CHECKS) + (node->host.cpu.description.size > 0);
 }
 
+/* Disks are sparse, so one that does not fit at its nominal size may still work for a long time. */
+enum disk_room {
+    ROOM_NONE,    /* The file system is full. That also threatens VMs without a local disk. */
+    ROOM_SHORT,   /* The VM's disks could fill it. */
+    ROOM_FOR_NOW, /* They fit, unless the node's other disks fill up too. */
+    ROOM_ENOUGH,
+};
+
+static enum disk_room disk_room_on(const struct node *node, const struct placement_demand *demand)
+{
+    const struct node_outlook outlook = outlook_on(node, demand);
+    const uint64_t own = placement_space_needed(node, demand), needed = own + outlook.disk_reserved;
+
+    if (directory_space_is_full(outlook.space)) {
+        return ROOM_NONE;
+    }
+    if (own == 0 || outlook.space.size == 0) {
+        return ROOM_ENOUGH;
+    }
+    if (outlook.space.free < needed) {
+        return ROOM_SHORT;
+    }
+    return left_of(outlook.space.size, node->disk_taken) < needed ? ROOM_FOR_NOW : ROOM_ENOUGH;
+}
+
+/* The share in use with the VM. If either node has not reported its memory, they count as equal in
+ * size. */
+static double memory_load(const struct node *node, const struct node *other,
+                          const struct placement_demand *demand)
+{
+    const uint64_t size =
+        node->host.memory_size && other->host.memory_size ? node->host.memory_size : 1;
+
+    return (double)(node->memory_taken + outlook_on(node, demand).memory_reserved +
+                    demand->memory_size) /
+           (double)size;
+}
+
 static bool is_better(const struct node *node, const struct node *best,
                       const struct placement_demand *demand)
 {
-    bool has = has_cpus(node, demand);
+    const enum disk_room room = disk_room_on(node, demand), best_room = disk_room_on(best, demand);
+    const double load = memory_load(node, best, demand),
+                 best_load = memory_load(best, node, demand);
 
     if (demand->cpu.description.size > 0 && cpu_certainty(node) != cpu_certainty(best)) {
         return cpu_certainty(node) > cpu_certainty(best);
     }
-    return has == has_cpus(best, demand) ? node->vm_count < best->vm_count : has;
+    if (room != best_room) {
+        return room > best_room;
+    }
+    if (has_cpus(node, demand) != has_cpus(best, demand)) {
+        return has_cpus(node, demand);
+    }
+    return load < best_load || (load <= best_load && node->vm_count < best->vm_count);
 }
 
 const struct node *placement_pick(const struct registry *registry,
@@ -446,6 +504,7 @@ static void write_objection(struct writer *writer, const struct registry *regist
         [OBJECTION_UNMARKED] = "with storage that is",
         [OBJECTION_LEFTOVER] = PHRASE_DISK_COPY_REMAINS,
         [OBJECTION_DISK_SPACE] = "too little space left for disks",
+        [OBJECTION_DISK_FULL] = "with a full file system for disks",
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_CPU_FEATURES] = "without",
         [OBJECTION_SPREAD] = "with another VM of its spread group",

@@ -2,7 +2,14 @@
 #ifndef TCCP_CORE_PLACEMENT_H
 #define TCCP_CORE_PLACEMENT_H
 
+#include "lib/protocol/disk/storage_space.h"
 #include "tcd/core/registry.h"
+
+/* What the leader knows about a node besides the state. All zeroes if it knows nothing. */
+struct node_outlook {
+    uint64_t memory_reserved, disk_reserved; /* bytes, for placements that are not committed yet */
+    struct directory_space space;            /* of the file system for its local disks */
+};
 
 /* What a VM asks of a node that does not hold it yet. */
 struct placement_demand {
@@ -29,6 +36,9 @@ struct placement_demand {
     const struct vm *moving;
     uint64_t moving_size;
     uint64_t needs; /* the capabilities that its node must have, besides those for its policy */
+    /* Only the leader sets this, to choose a node. It is NULL while a command is applied. */
+    struct node_outlook (*outlook)(const void *argument, const struct node *node);
+    const void *outlook_argument;
 };
 /* Both point into what they are made of. */
 struct placement_demand placement_demand_of_launch(const struct command *launch);
@@ -59,6 +69,7 @@ enum objection {
     OBJECTION_UNMARKED,     /* the directory for its disk is not mounted, or has no mark */
     OBJECTION_LEFTOVER,     /* it has yet to erase what it has of the disk */
     OBJECTION_DISK_SPACE,   /* less is left than a local disk needs */
+    OBJECTION_DISK_FULL,    /* the outlook shows no free space for a local disk */
     OBJECTION_CPU,          /* a guest that saw the one CPU does not survive on the other */
     OBJECTION_CPU_FEATURES, /* it lacks the vendor or a feature that the guest has */
     OBJECTION_SPREAD,       /* Another VM of its spread group holds it. */
@@ -74,13 +85,16 @@ bool placement_has_network(const struct host_resources *host, const char *name);
 uint64_t placement_memory_left(const struct node *node);
 /* The same for local disks that last. */
 uint64_t placement_disk_space_left(const struct node *node);
+/* The nominal bytes of the local disks that the VM would bring to the node. */
+uint64_t placement_space_needed(const struct node *node, const struct placement_demand *demand);
 /* Does a disk that lasts lie in the shared folder, if its VM is launched on this node? */
 bool placement_shares_disk(const struct node *node, const struct launch_policy *policy);
 
 /*
- * The node without an objection that has the fewest VMs, of those that have as many CPUs as the VM
- * where there are such; of equals the one that entered the manifest first. `besides` (node id, or
- * 0) is left out. NULL: none. Nodes that are known to have the guest's CPU go before all others.
+ * Returns the best node without an objection, or NULL. `besides` (a node id, or 0) is left out.
+ * Nodes are compared by these criteria, in order: being known to have the guest's CPU, room for its
+ * disks, as many CPUs as the VM, the smallest share of memory in use with the VM, the fewest VMs,
+ * and the earliest entry in the manifest.
  */
 const struct node *placement_pick(const struct registry *registry,
                                   const struct placement_demand *demand, uint64_t besides);

@@ -271,6 +271,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_DISK_ELSEWHERE:
     case OBJECTION_STORAGE:
     case OBJECTION_DRIVE:
+    case OBJECTION_DISK_FULL:
     case OBJECTION_UNMARKED:
     case OBJECTION_LEFTOVER:
     case OBJECTION_RELEASE:

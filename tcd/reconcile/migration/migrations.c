@@ -43,17 +43,22 @@ struct migrations {
     struct reconcile_context *context;
     struct key_release *keys;
     struct snapshot_jobs *snapshots;
+    struct placer *placer;
     const struct leases *leases;
     struct record_map *records;
 };
 
 struct migrations *migrations_new(struct reconcile_context *context, struct key_release *keys,
-                                  struct snapshot_jobs *snapshots, const struct leases *leases)
+                                  struct snapshot_jobs *snapshots, struct placer *placer,
+                                  const struct leases *leases)
 {
     struct migrations *migrations = context_allocate(context, sizeof *migrations);
 
-    *migrations = (struct migrations){
-        .context = context, .keys = keys, .snapshots = snapshots, .leases = leases};
+    *migrations = (struct migrations){.context = context,
+                                      .keys = keys,
+                                      .snapshots = snapshots,
+                                      .placer = placer,
+                                      .leases = leases};
     migrations->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct migration_record), NULL);
     return migrations;
@@ -214,16 +219,19 @@ void migrations_evacuate(struct migrations *migrations, const struct vm *vm,
 {
     const struct registry *registry = context_registry(migrations->context);
     const struct node *owner = registry_node(registry, vm->owner.node);
+    const struct placement_demand demand = placement_demand_of(vm, owner);
     struct command command = {.kind = COMMAND_MIGRATION_AUTHORIZED};
 
     if (!throttle_allows(migrations->context, vm, THROTTLE_PROPOSAL, DECIDE_AGAIN_MS)) {
         return;
     }
+    destination = placer_improve(migrations->placer, demand, destination);
     if (!context_reaches(migrations->context, destination) || lease_runs_out(migrations, vm)) {
         context_propose(migrations->context, vm, owner,
                         &(struct command){.kind = COMMAND_GRANT_WITHDRAWN});
         return;
     }
+    placer_reserve(migrations->placer, &vm->id, destination, &demand);
     registry_rest_on_peer(destination, &command.rests);
     command.vm.lifetime_ms = (uint64_t)registry_perimeter(registry)->lease_s * 1000;
     entropy_fill(command.vm.pseudonym, sizeof command.vm.pseudonym);

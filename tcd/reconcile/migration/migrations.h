@@ -14,10 +14,12 @@
 
 #include "tcd/nodes/leases.h"
 #include "tcd/reconcile/disk/snapshot_jobs.h"
+#include "tcd/reconcile/host/placer.h"
 #include "tcd/reconcile/key/key_release.h"
 
 struct migrations *migrations_new(struct reconcile_context *context, struct key_release *keys,
-                                  struct snapshot_jobs *snapshots, const struct leases *leases);
+                                  struct snapshot_jobs *snapshots, struct placer *placer,
+                                  const struct leases *leases);
 
 /* These carry out PENDING_EVACUATE, PENDING_TICKET_SOURCE, PENDING_TICKET_DESTINATION, PENDING_DONE
  * and PENDING_ABORT. */

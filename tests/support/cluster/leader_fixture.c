@@ -118,6 +118,13 @@ static bool link_reaches(void *argument, UNUSED uint64_t registration_id)
     return !leader->nodes_are_away;
 }
 
+static struct storage_space link_space(void *argument, uint64_t registration_id)
+{
+    const struct leader *leader = argument;
+
+    return leader->hooks.space ? leader->hooks.space(registration_id) : (struct storage_space){0};
+}
+
 static size_t link_queued_size(void *argument, UNUSED uint64_t registration_id)
 {
     const struct leader *leader = argument;
@@ -178,7 +185,7 @@ void leader_start(struct leader *leader, struct fixture *core, struct leader_hoo
         .consensus = {.calls = &calls, .raft_id = 1},
         .core = core,
         .hooks = hooks,
-        .nodes = {link_reaches, link_queued_size, link_send, leader},
+        .nodes = {link_reaches, link_queued_size, link_send, link_space, leader},
     };
     ASSERT(authority_create(&scope, digest_view(&seed), &leader->keyring.authority) == STATUS_OK);
     ASSERT(leases_new(&leader->leases) == STATUS_OK);

@@ -15,6 +15,7 @@ struct leader_hooks {
     void (*propose)(struct command *command, proposal_done done, void *argument);
     enum status (*read)(replica_done done, void *argument);
     enum status (*send)(uint64_t registration_id, Tccp__NodeMessageKind kind, struct view payload);
+    struct storage_space (*space)(uint64_t registration_id);
     /* Ends a call of leader_session(). The call stays the test's. */
     void (*answer)(struct admin_call *call, Tccp__AdminResponse *response);
     uint64_t (*now_ms)(void);

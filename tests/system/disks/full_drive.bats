@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Operations on a shared directory whose drive is full. The tests of this file build on each other.
+# Operations and placement with a drive that is full. The tests of this file build on each other.
 
 load_support() {
     bats_require_minimum_version 1.5.0
@@ -7,6 +7,8 @@ load_support() {
     . "$TOP_SRCDIR/tests/system/support.bash"
     # shellcheck source=tests/system/disks/database.bash
     . "$TOP_SRCDIR/tests/system/disks/database.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
     perimeter_accelerator=tcg
 }
 
@@ -74,4 +76,44 @@ snapshot_file() {
     mount -o remount,nr_inodes="$(df --output=iused shared | tail -n 1 | xargs)" shared
     fails_with storage-unavailable customer vm launch image --name new --may-migrate --wait
     mount -o remount,nr_inodes=1000 shared
+}
+
+# small NAME [OPTION...]
+small() {
+    customer vm launch small --name "$1" --no-migrate "${@:2}"
+}
+
+@test "placement balances by memory, spreads launches that come at once, and avoids a full drive" {
+    local name pids=()
+
+    customer vm stop db --force --wait
+    small_guest_seal idle small
+    small large --memory 256M --node n2
+    for name in a b c; do
+        small $name --memory 32M
+        [ "$(node_of $name)" = n1 ]
+    done
+    small even --memory 160M
+    for name in d e f g; do
+        small $name --memory 32M &
+        pids+=($!)
+    done
+    for name in "${pids[@]}"; do
+        wait "$name"
+    done
+    [ "$(for name in d e f g; do node_of $name; done | sort | xargs)" = 'n1 n1 n2 n2' ]
+    customer vm stop a b c even d e f g --force --wait
+
+    # Node n1 now has the most memory left, and a full drive for new disks.
+    mkdir shared/full
+    mount -t tmpfs -o size=8M,mode=700 full shared/full
+    printf 'disk-directory = "%s"\n' "$PWD/shared/full" >>n1/nodeagent.conf
+    "$programs/nodeagent/nodeagent" --config n1/nodeagent.conf --mark-storage "$PWD/shared/full"
+    fallocate -l 8000K shared/full/filler
+    process_signal n1 -HUP
+    eventually 30 n1 -- node_has n1 '.disk_low | index("disk-directory") != null'
+    small spared --memory 32M
+    [ "$(node_of spared)" = n2 ]
+    perimeter_ctl node cordon n2
+    fails_with 'with a full file system for disks: 1 node' small refused --memory 32M
 }

@@ -3,6 +3,7 @@ UNIT_TCD = \
 	tests/unit/tcd/test_chores \
 	tests/unit/tcd/test_joining \
 	tests/unit/tcd/admin/test_admin_guests \
+	tests/unit/tcd/admin/test_placement \
 	tests/unit/tcd/admin/test_admin_labels \
 	tests/unit/tcd/admin/test_admin_second_disks \
 	tests/unit/tcd/admin/test_admin_server \
@@ -94,6 +95,7 @@ tests_unit_tcd_state_test_activity_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_evidence_tap_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_admin_test_admin_vms_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admission_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_admin_test_placement_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_guests_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_labels_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_admin_test_admin_second_disks_LDADD = $(LINK_LEADER_TEST)
