@@ -45,6 +45,7 @@ appliance_host_libhost_a_SOURCES = \
 	%D%/host/nic_survey.c %D%/host/nic_survey.h \
 	%D%/host/reconfigure.c %D%/host/reconfigure.h \
 	%D%/host/server.c %D%/host/server.h \
+	%D%/host/syslog_sender.c %D%/host/syslog_sender.h \
 	%D%/host/watch.c %D%/host/watch.h
 LINK_HOST = appliance/host/libhost.a lib/transport/libtransport.a lib/daemon/libdaemon.a $(LINK_APPLIANCE) \
 	$(SSL_LIBS) $(LIBUV_LIBS)

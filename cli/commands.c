@@ -82,9 +82,11 @@ static const struct cli_command lone_commands[] = {
      "If a node's policy lists files, it must allow tccpctl and the programs that doctor runs: "
      "timeout, systemctl, journalctl and apt-config. Otherwise running it quarantines the node.",
      NULL, doctor_run},
-    {"support", NULL, "FILE", 1, 1, "collect diagnostics for a bug report",
+    {"support", NULL, "FILE [HOST...]", 1, ARGUMENT_COUNT_MAX,
+     "collect diagnostics for a bug report",
      "Writes a .tar.gz archive with this host's versions, settings, journal and the result of "
-     "doctor, and with the cluster's status and lists. Parts that are not available are named and "
+     "doctor, and with the cluster's status and lists. It adds the log and status of each closed "
+     "HOST, or by default of all in `host list`. Parts that are not available are named and "
      "skipped. Nothing is uploaded.\n"
      "The archive contains no keys, passwords, URLs or console output. It does name hosts, users "
      "and VMs, and shows where VMs run.\n"

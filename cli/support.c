@@ -6,6 +6,7 @@
  * and does not stop the others, because the archive is needed most when something is broken.
  */
 #include "cli/commands.h"
+#include "cli/common/known_hosts.h"
 #include "cli/common/output.h"
 #include "cli/common/passphrase.h"
 #include "cli/common/settings.h"
@@ -123,9 +124,10 @@ static bool streams_redirect(int output, int errors)
            dup2(errors, STDERR_FILENO) >= 0;
 }
 
-/* The command runs in this process, so that the user's key is unlocked only once. */
+/* The command runs in this process, so that the user's key is unlocked only once. `host`
+ * is its argument, or NULL. */
 static enum exit_code own_part_add(struct support *support, const struct cli *cli,
-                                   const struct own_part *part)
+                                   const struct own_part *part, const char *host)
 {
     OWN(fd) int output = memfd_create("output", MFD_CLOEXEC);
     OWN(fd) int errors = memfd_create("errors", MFD_CLOEXEC);
@@ -136,10 +138,11 @@ static enum exit_code own_part_add(struct support *support, const struct cli *cl
     struct cli inner = *cli;
 
     inner.command = command_find(part->noun, part->verb);
-    inner.argument_count = 0;
+    inner.arguments[0] = host;
+    inner.argument_count = host != NULL;
     inner.held = NULL;
     cli_connect_terminal(&inner);
-    inner.format = FORMAT_JSON;
+    inner.format = strstr(part->name, ".json") ? FORMAT_JSON : FORMAT_TABLE;
     if (streams_redirect(output, errors)) {
         exit_code = inner.command->run(&inner);
     }
@@ -147,14 +150,15 @@ static enum exit_code own_part_add(struct support *support, const struct cli *cl
                            capture_read(output, &capture.output) != STATUS_OK ||
                            pread(errors, capture.errors, sizeof capture.errors - 1, 0) < 0;
     capture.status = exit_code == EXIT_DONE ? STATUS_OK : STATUS_IO;
-    part_add(support, part->name, part->redaction, &capture);
+    part_add(support, host ? CHECKUP_TEXT("hosts/%s/%s", host, part->name) : part->name,
+             part->redaction, &capture);
     return exit_code;
 }
 
 static void host_collect(struct support *support, const struct cli *cli)
 {
     for (size_t i = 0; i < ARRAY_SIZE(local_parts); i++) {
-        (void)own_part_add(support, cli, &local_parts[i]);
+        (void)own_part_add(support, cli, &local_parts[i], NULL);
     }
     for (size_t i = 0; i < ARRAY_SIZE(host_parts); i++) {
         OWN(capture) struct capture capture = capture_run(cli, host_parts[i].command);
@@ -179,13 +183,40 @@ static void cluster_collect(struct support *support, const struct cli *cli)
     /* Once the coordinator does not answer, each further part would only wait for the timeout. */
     for (size_t i = 0; i < ARRAY_SIZE(cluster_parts); i++) {
         if (answers) {
-            const enum exit_code exit_code = own_part_add(support, cli, &cluster_parts[i]);
+            const enum exit_code exit_code = own_part_add(support, cli, &cluster_parts[i], NULL);
 
             answers = exit_code != EXIT_NOT_READY && exit_code != EXIT_TIMED_OUT;
         } else {
             value_add(support->missing, value_string(cluster_parts[i].name));
             note(cli, "%s is missing: the coordinator does not answer", cluster_parts[i].name);
         }
+    }
+}
+
+static void closed_host_collect(struct support *support, const struct cli *cli, const char *name)
+{
+    static const struct own_part status = {"status.json", "host", "status", REDACT_URLS};
+    static const struct own_part log = {"log.txt", "host", "log", REDACT_VM_DETAILS};
+
+    note(cli, "Asking the closed host %s...", name);
+    /* A host that is down would make the second part wait for the timeout too. */
+    if (own_part_add(support, cli, &log, name) == EXIT_DONE) {
+        (void)own_part_add(support, cli, &status, name);
+    }
+}
+
+static void closed_hosts_collect(struct support *support, const struct cli *cli)
+{
+    OWN(value) struct value *known = value_list();
+
+    for (size_t i = 1; i < cli->argument_count; i++) {
+        closed_host_collect(support, cli, argument_at(cli, i));
+    }
+    if (cli->argument_count == 1 && known_hosts_list(cli, known) != EXIT_DONE) {
+        value_add(support->missing, value_string("hosts"));
+    }
+    for (size_t i = 0; i < value_count(known); i++) {
+        closed_host_collect(support, cli, value_string_at(value_at(known, i), "name"));
     }
 }
 
@@ -212,6 +243,7 @@ static enum status archive_make(struct support *support, const struct cli *cli,
     host_collect(support, cli);
     note(cli, "Asking the coordinator...");
     cluster_collect(support, cli);
+    closed_hosts_collect(support, cli);
     if (archive_write_close(support->archive) != ARCHIVE_OK || support->has_failed) {
         return STATUS_IO;
     }
@@ -241,6 +273,11 @@ enum exit_code support_run(struct cli *cli)
     if (file_exists(path)) {
         return report(cli, EXIT_FAILED, "choose another name, or remove the file",
                       "%s exists already", path);
+    }
+    for (size_t i = 1; i < cli->argument_count; i++) {
+        struct known_host host;
+
+        CLI_TRY(known_host_load(cli, argument_at(cli, i), &host));
     }
     if (setting_identity(cli)) {
         CLI_TRY(key_load(cli, setting_identity(cli), &key));

@@ -1,6 +1,7 @@
 /* tccp-host: lets operators manage a closed host without a login (docs/man/tccp-host.8). */
 #include "appliance/host/dhcp_socket.h"
 #include "appliance/host/server.h"
+#include "appliance/host/syslog_sender.h"
 #include "appliance/host/watch.h"
 #include "lib/base/typed.h"
 #include "lib/daemon/daemon.h"
@@ -20,6 +21,7 @@ struct program {
     struct operator_server server;
     struct machine_watch watch;
     struct dhcp_socket dhcp;
+    struct syslog_sender syslog;
     struct signals *signals;
 };
 
@@ -54,6 +56,7 @@ static void on_stop(void *argument, UNUSED int signal_number)
     operator_server_close(&program->server);
     machine_watch_close(&program->watch);
     dhcp_socket_close(&program->dhcp);
+    syslog_sender_close(&program->syslog);
     signals_close(program->signals);
 }
 
@@ -75,6 +78,7 @@ static enum status program_open(struct program *program, uv_loop_t *loop, char *
     TRY(signals_open(loop, on_stop, NULL, program, &program->signals));
     TRY(machine_watch_open(&program->watch));
     TRY(dhcp_socket_open(&program->dhcp, loop, machine));
+    TRY(syslog_sender_open(&program->syslog, loop, machine));
     return operator_server_open(&program->server, program->listen, ret_error);
 }
 

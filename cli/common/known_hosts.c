@@ -219,10 +219,9 @@ static enum exit_code row_add(const struct cli *cli, char *file_name, struct val
     return EXIT_DONE;
 }
 
-enum exit_code host_list_run(struct cli *cli)
+enum exit_code known_hosts_list(const struct cli *cli, struct value *list)
 {
     const struct known_path directory = path_of(cli, "");
-    OWN(value) struct value *list = value_list();
     struct dirent **names = NULL;
     const int count =
         file_exists(directory.text) ? scandir(directory.text, &names, NULL, versionsort) : 0;
@@ -235,6 +234,13 @@ enum exit_code host_list_run(struct cli *cli)
         free(names[i]);
     }
     free(names);
-    CLI_TRY(exit_code);
+    return exit_code;
+}
+
+enum exit_code host_list_run(struct cli *cli)
+{
+    OWN(value) struct value *list = value_list();
+
+    CLI_TRY(known_hosts_list(cli, list));
     return output_list(cli, list, known_host_columns);
 }

@@ -41,6 +41,9 @@ void known_host_confirm(const struct cli *cli, struct known_host *host, const ch
 struct value *known_host_describe(const struct known_host *host);
 extern const struct column known_host_columns[];
 
+/* Adds the description of each known host to the list. */
+enum exit_code known_hosts_list(const struct cli *cli, struct value *list);
+
 enum exit_code host_trust_run(struct cli *cli);
 enum exit_code host_list_run(struct cli *cli);
 

@@ -380,6 +380,8 @@ static const struct setting_rule rules[SETTING_COUNT] = {
     [SETTING_CEPH_KEY_FILE] =
         BYTES("ceph-key-file", SETTING_IS_FILE, AGENT | SETTING_SECRET, 1, 16 << 10),
     [SETTING_STORAGE_NAME] = WORDS("storage-name", AGENT, 1, is_storage_name, "a name like ceph-1"),
+    [SETTING_SYSLOG_SERVER] =
+        WORDS("syslog-server", SETTING_AT_ONCE, 1, is_endpoint, "HOST:PORT, like 192.0.2.1:514"),
 };
 
 const struct setting_rule *setting_rule_of(enum host_setting setting)

@@ -128,6 +128,22 @@ END
     refute grep -qaF lost+found volume
 }
 
+@test "the node finds a syslog server by its name, and sends it that log" {
+    cat >rsyslog.conf <<END
+module(load="imudp")
+input(type="imudp" address="$closed_subnet.1" port="5514")
+template(name="fields" type="string" string="%hostname% %msg%\n")
+action(type="omfile" file="$PWD/syslog.txt" template="fields")
+END
+    process_start rsyslog /usr/sbin/rsyslogd -n -iNONE -f "$PWD/rsyslog.conf"
+    wait_until 60 grep -q ':158A 00000000' /proc/net/udp
+    sed "s/^hosts = {/&\"logs.test=$closed_subnet.1\",/; \$a syslog-server = \"logs.test:5514\"" n1.conf >logs.conf
+    tccpctl host configure n1 logs.conf
+    wait_until "$closed_patience_s" grep -qsxF "n1 $(tccpctl host log n1 | grep volume-mounted | tail -n 1)" syslog.txt
+    tccpctl host configure n1 n1.conf
+    process_end rsyslog
+}
+
 @test "the key holders see the NTS server and the CA that the next images pin" {
     nts_certify pinned
     openssl x509 -in pinned-ca.pem -outform DER -out pinned-ca.der

@@ -89,6 +89,49 @@ diagnosed() {
     perimeter_ctl host log n1 | grep -xF 'ip: ?[2J'
 }
 
+# The node keeps logging, so this fails until rsyslog has caught up.
+syslog_is_complete() {
+    perimeter_ctl host log n1 | cmp - <(cut -d ' ' -f 5- syslog.txt)
+}
+
+@test "a syslog server gets exactly what host log shows, and one that is down is reported" {
+    local port unused_port
+
+    port=$(free_ports 1)
+    unused_port=$(free_ports 1)
+    hosted_fails 1 'is not HOST:PORT' configure n1 '$a syslog-server = "127.0.0.1"'
+    # This backlog takes several bursts.
+    seq -f 'chronyd: line %g with %%s' 200 >>n1/log
+    echo 'tcd: 2027-01-01T00:00:00.000Z error example' >>n1/log
+    configure n1 "\$a syslog-server = \"127.0.0.1:$unused_port\"" -o json | jq -e '.after_reboot == []'
+    eventually 10 n1 -- perimeter_logged n1 'syslog-failed .*connection refused'
+
+    cat >rsyslog.conf <<END
+module(load="imudp")
+input(type="imudp" address="127.0.0.1" port="$port")
+template(name="fields" type="string" string="%protocol-version% %pri-text% %hostname% %app-name% %msg%\n")
+if \$inputname == "imudp" then action(type="omfile" file="$PWD/syslog.txt" template="fields")
+END
+    process_start rsyslog /usr/sbin/rsyslogd -n -iNONE -f "$PWD/rsyslog.conf"
+    eventually 10 rsyslog -- grep -q "0100007F:$(printf %04X "$port") 00000000" /proc/net/udp
+    # A new server gets the log from its start.
+    configure n1 "\$a syslog-server = \"127.0.0.1:$port\""
+    eventually 20 n1 rsyslog -- syslog_is_complete
+    grep -x '1 daemon.err n1 tcd tcd: .* error example' syslog.txt
+    grep -xF '1 daemon.notice n1 ip ip: ?[2J' syslog.txt
+    configure n1 ''
+    process_end rsyslog
+}
+
+@test "support includes the logs of closed hosts, without URLs" {
+    echo 'tcd: see https://user:secret@store.example/' >>n1/log
+    perimeter_tool support all.tar.gz --identity operator.key --addr unix:absent --timeout 1s
+    tar -xzf all.tar.gz
+    grep -x 'tcd: see https://\[removed\]' tccp-support/hosts/n1/log.txt
+    jq -e '.name == "tc1"' tccp-support/hosts/tc1/status.json
+    hosted_fails 4 n9 perimeter_tool support none.tar.gz n9
+}
+
 @test "each side refuses a key that it does not know" {
     hosted_fails 5 'does not accept your key' perimeter_tool host reboot n1 --identity bob.key --yes --wait
     hosted_fails 5 'does not accept your key' perimeter_tool cluster status --addr relay:tc1 --identity bob.key --wait
