@@ -26,6 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     Tccp__AdminResponse *answer = (Tccp__AdminResponse *)protobuf_unpack(
         &tccp__admin_response__descriptor, (struct view){data, size}, ANSWER_SIZE_MAX);
     Tccp__StatusReply led = TCCP__STATUS_REPLY__INIT;
+    const Tccp__VmsReply no_vms = TCCP__VMS_REPLY__INIT;
     OWN(writer) struct writer writer = writer_new(SIZE_MAX);
     const Tccp__StatusReply *status;
 
@@ -45,6 +46,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                    .networks = REPLY(NETWORKS, networks),
                                    .references = REPLY(REFERENCES, references),
                                });
+    web_customer_metrics_write(
+        &writer, &(struct web_snapshot){.vms = &no_vms, .quotas = REPLY(QUOTAS, quotas)});
     lines_check((struct view){writer.data, writer.size});
     tccp__admin_response__free_unpacked(answer, NULL);
     return 0;

@@ -34,6 +34,7 @@ static enum exit_code listen_on(struct web *web, const char *address)
     const struct web_config *config = &web->config;
     const struct web_site site = {
         .has_metrics = strcmp(address, config->metrics_address) == 0,
+        .has_customer_metrics = config->has_customer_metrics,
         .is_unix = view_begins_with(view_string(address), "unix:"),
         .needs_staff = !config->is_personal,
         .page_path = strcmp(address, config->page_address) == 0 ? web->page_path : NULL,
@@ -116,7 +117,8 @@ static enum exit_code serve(struct web *web)
     daemon_log_start(config->is_personal ? LOG_WARNING : LOG_INFO);
     if (uv_loop_init(&web->loop) != 0 ||
         signals_open(&web->loop, on_stop, on_hangup, web, &web->signals) != STATUS_OK ||
-        web_poller_open(&web->loop, &config->settings, config->interval_s, *config->page_address,
+        web_poller_open(&web->loop, &config->settings, config->interval_s,
+                        *config->page_address || config->has_customer_metrics,
                         &web->poller) != STATUS_OK ||
         web_watcher_open(&web->loop, &config->settings, config->interval_s, &web->watcher) !=
             STATUS_OK) {

@@ -1,6 +1,9 @@
 #include "web/metrics.h"
 
+#include "lib/base/protobuf.h"
+#include "lib/base/table.h"
 #include "lib/base/text.h"
+#include "lib/client/vm/vm_state.h"
 #include "lib/protocol/cluster/measures.h"
 #include "lib/protocol/cluster/member_status.h"
 #include "lib/protocol/cluster/problems.h"
@@ -8,6 +11,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* --- the text format --- */
@@ -419,4 +423,93 @@ void web_metrics_write(struct writer *writer, const struct web_snapshot *snapsho
     if (snapshot->networks) {
         networks_write(&out, snapshot->networks);
     }
+}
+
+/* --- customers --- */
+
+enum { BILLED_STATE_COUNT = 5, RESOURCE_COUNT = 3 };
+
+static const char *const billed_states[BILLED_STATE_COUNT] = {"running", "paused", "suspended",
+                                                              "stopped", "lost"};
+static const struct {
+    const char *family, *help;
+    const char *bound; /* of the quota. The first RESOURCE_COUNT are sums over VMs instead. */
+} allocated[] = {
+    {"customer_vms", "The customer's VMs in this state.", NULL},
+    {"customer_vcpus", "vCPUs of the customer's VMs in this state.", NULL},
+    {"customer_memory_bytes", "Memory of the customer's VMs in this state.", NULL},
+    {"customer_disk_bytes", "The customer's disks, as their quota counts them.", "disk"},
+    {"customer_addresses", "The IP addresses of the customer's VMs.", "addresses"},
+};
+
+struct allocation {
+    struct digest key_id; /* key */
+    const Tccp__QuotaStatus *quota;
+    uint64_t amounts[BILLED_STATE_COUNT][RESOURCE_COUNT];
+};
+
+/* Any other state, such as migrating, holds a node's memory and counts as running. */
+static void vm_count(const struct table *customers, const Tccp__VmStatus *vm)
+{
+    const unsigned state = wire_name_index(billed_states, BILLED_STATE_COUNT, vm_state_word(vm));
+    struct allocation *allocation =
+        vm->customer.len == SHA256_SIZE ? table_find(customers, vm->customer.data) : NULL;
+
+    if (allocation && !vm_is_in(vm, WIRE_VM_DELETED) && !vm_is_in(vm, WIRE_VM_OTHER)) {
+        allocation->amounts[state][0]++;
+        allocation->amounts[state][1] += vm->vcpu_count;
+        allocation->amounts[state][2] += vm->memory_size;
+    }
+}
+
+static void allocation_write(struct writer *writer, const struct allocation *allocation, size_t row)
+{
+    const Tccp__QuotaStatus *quota = allocation->quota;
+    char series[512];
+
+    (void)snprintf(series, sizeof series, "tccp_%s{customer=\"%s\",key_id=\"%s\"",
+                   allocated[row].family, escape(quota->customer).text,
+                   hex_digest(&allocation->key_id).text);
+    for (size_t i = 0; row < RESOURCE_COUNT && i < BILLED_STATE_COUNT; i++) {
+        writer_format(writer, "%s,state=\"%s\"} %" PRIu64 "\n", series, billed_states[i],
+                      allocation->amounts[i][row]);
+    }
+    for (size_t i = 0; allocated[row].bound && i < quota->n_bounds; i++) {
+        if (strcmp(quota->bounds[i]->name, allocated[row].bound) == 0) {
+            writer_format(writer, "%s} %" PRIu64 "\n", series, quota->bounds[i]->used);
+        }
+    }
+}
+
+void web_customer_metrics_write(struct writer *writer, const struct web_snapshot *snapshot)
+{
+    struct exposition out = {.writer = writer};
+    struct allocation *all, *next;
+    struct table customers;
+
+    if (!snapshot->vms || !snapshot->quotas) {
+        return;
+    }
+    next = all = calloc(snapshot->quotas->n_quotas + 1, sizeof *all);
+    ASSERT(all);
+    TABLE_INIT(&customers, struct allocation, key_id);
+    for (size_t i = 0; i < snapshot->quotas->n_quotas; i++) {
+        /* The default quota has no key. */
+        next->quota = snapshot->quotas->quotas[i];
+        if (digest_of_view(protobuf_view(next->quota->key_id), &next->key_id) == STATUS_OK &&
+            !table_find(&customers, &next->key_id)) {
+            table_insert(&customers, next++);
+        }
+    }
+    for (size_t i = 0; i < snapshot->vms->n_vms; i++) {
+        vm_count(&customers, snapshot->vms->vms[i]);
+    }
+    for (size_t row = 0; row < ARRAY_SIZE(allocated); row++) {
+        gauge_begin(&out, allocated[row].family, allocated[row].help);
+        for (const struct allocation *allocation = all; allocation < next; allocation++) {
+            allocation_write(writer, allocation, row);
+        }
+    }
+    table_free(&customers);
+    free(all);
 }

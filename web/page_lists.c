@@ -662,7 +662,7 @@ static void network_cells(struct writer *out, const struct web_snapshot *snapsho
 
 static size_t bounds_count(const struct web_snapshot *snapshot)
 {
-    if (!snapshot->quotas) {
+    if (!snapshot->quotas || snapshot->is_staff) {
         return PAGE_COUNT_UNKNOWN;
     }
     return snapshot->quotas->n_quotas ? snapshot->quotas->quotas[0]->n_bounds : 0;

@@ -146,11 +146,11 @@ static enum exit_code lists_ask(struct web_poll *poll, struct client_session *se
     events.tail = EVENT_COUNT;
     result = ask(session, "get the events", ADMIN_REQUEST(events_get, &events), &lists->events);
     CLIENT_TRY(unless_refused(session, result));
+    result = ask(session, "get the quota", ADMIN_EMPTY(quotas_list), &lists->quotas);
+    CLIENT_TRY(unless_refused(session, result));
     if (poll->is_staff) {
         return EXIT_DONE;
     }
-    result = ask(session, "get the quota", ADMIN_EMPTY(quotas_list), &lists->quotas);
-    CLIENT_TRY(unless_refused(session, result));
     CLIENT_TRY(verifications_ask(poll));
     CLIENT_TRY(web_reports_ask(session, lists->vms->vms, &lists->reports, &lists->report_count));
     return web_usages_ask(session, lists->vms->vms, &lists->usages, &lists->usage_count);

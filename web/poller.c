@@ -22,7 +22,7 @@ struct web_poller {
     struct worker *worker;
     uv_timer_t timer;
     uint64_t interval_ms;
-    bool has_page;
+    bool wants_lists;
     uint64_t polled_at_ms, lists_due_ms, visit_ends_ms, log_due_ms;
     struct web_poll *current;
     struct web_snapshot snapshot;
@@ -78,8 +78,8 @@ static void on_timer(uv_timer_t *timer)
     const uint64_t now_ms = uv_now(timer->loop);
 
     poller->with_lists =
-        poller->has_page && (!vms || vms->n_vms <= SHORT_LIST_COUNT_MAX ||
-                             now_ms < poller->visit_ends_ms || now_ms >= poller->lists_due_ms);
+        poller->wants_lists && (!vms || vms->n_vms <= SHORT_LIST_COUNT_MAX ||
+                                now_ms < poller->visit_ends_ms || now_ms >= poller->lists_due_ms);
     if (poller->with_lists) {
         poller->lists_due_ms = now_ms + IDLE_LISTS_MS;
     }
@@ -89,7 +89,7 @@ static void on_timer(uv_timer_t *timer)
 }
 
 enum status web_poller_open(struct uv_loop_s *loop, const struct user_settings *settings,
-                            unsigned interval_s, bool has_page, struct web_poller **ret_poller)
+                            unsigned interval_s, bool wants_lists, struct web_poller **ret_poller)
 {
     struct web_poller *poller = calloc(1, sizeof *poller);
     const enum status status = poller ? worker_open(loop, 1, 1, &poller->worker) : STATUS_NO_MEMORY;
@@ -100,7 +100,7 @@ enum status web_poller_open(struct uv_loop_s *loop, const struct user_settings *
     }
     poller->settings = settings;
     poller->interval_ms = interval_s * UINT64_C(1000);
-    poller->has_page = has_page;
+    poller->wants_lists = wants_lists;
     poller->polled_at_ms = uv_now(loop);
     (void)uv_timer_init(loop, &poller->timer);
     poller->timer.data = poller;

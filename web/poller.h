@@ -14,10 +14,10 @@
 struct uv_loop_s;
 struct web_poller;
 
-/* Borrows `settings`. Without a page, VMs, disks and events are never listed. */
+/* Borrows `settings`. VMs, disks, quotas and events are listed only with `wants_lists`. */
 WARN_UNUSED enum status web_poller_open(struct uv_loop_s *loop,
                                         const struct user_settings *settings, unsigned interval_s,
-                                        bool has_page, struct web_poller **ret_poller);
+                                        bool wants_lists, struct web_poller **ret_poller);
 /* Waits for the poll that is running. */
 void web_poller_close(struct web_poller *poller);
 

@@ -17,7 +17,7 @@
 
 /* What one listening socket serves. */
 struct web_site {
-    bool has_metrics;
+    bool has_metrics, has_customer_metrics;
     bool is_unix;
     bool needs_staff;      /* it serves nothing if the identity is a customer's */
     const char *page_path; /* "/" or "/TOKEN/"; NULL: no page */

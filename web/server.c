@@ -103,6 +103,9 @@ static struct http_answer answer_write(struct web_server *server, struct MHD_Con
             return plain(body, MHD_HTTP_SERVICE_UNAVAILABLE, "The first poll has not finished.\n");
         }
         web_metrics_write(body, snapshot);
+        if (server->site.has_customer_metrics) {
+            web_customer_metrics_write(body, snapshot);
+        }
         return (struct http_answer){MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8"};
     case ROUTE_HEALTH:
         return plain(body, MHD_HTTP_OK, "ok\n");

@@ -58,7 +58,8 @@ struct web_snapshot {
     const Tccp__NetworksReply *networks;
     const Tccp__ReferencesReply *references;
 
-    /* Only for the page. Long lists are fetched less often while nobody looks at it. */
+    /* For the page and the customers' metrics. Long lists are fetched less often while nobody looks
+     * at the page. */
     uint64_t listed_at_s;
     const Tccp__VmsReply *vms;
     const struct vm_verification *verifications; /* one for each VM; NULL for staff */

@@ -59,6 +59,7 @@ static const struct config_key keys[] = {
     {.name = "passphrase-command", .type = CONFIG_STRING},
     {.name = "listen", .type = CONFIG_STRING, .default_string = "127.0.0.1:7450"},
     {.name = "page-listen", .type = CONFIG_STRING},
+    {.name = "customer-metrics", .type = CONFIG_FLAG},
     {.name = "interval-s",
      .type = CONFIG_NUMBER,
      .default_number = INTERVAL_DEFAULT_S,
@@ -148,6 +149,7 @@ static enum exit_code service_load(struct web_config *config)
     }
     config->metrics_address = config_string(settings->file, "listen");
     config->page_address = config_string(settings->file, "page-listen");
+    config->has_customer_metrics = config_flag(settings->file, "customer-metrics");
     config->interval_s = (unsigned)config_number(settings->file, "interval-s");
     return *config->metrics_address || *config->page_address
                ? EXIT_DONE

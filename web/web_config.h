@@ -7,7 +7,7 @@
 struct web_config {
     struct user_settings settings;
     const char *path, *context, *listen; /* of the options, or NULL */
-    bool only_checks, opens_browser;
+    bool only_checks, opens_browser, has_customer_metrics;
     bool is_personal;                           /* --open */
     const char *metrics_address, *page_address; /* "": not served */
     unsigned interval_s;

@@ -147,6 +147,24 @@ other_start() {
     process_end carol
 }
 
+@test "on request, the metrics give what is allocated to each customer" {
+    local labels name
+
+    other_start 's/^page-listen.*/customer-metrics = true/'
+    get "$url/metrics" >metrics
+    process_end other
+    promtool check metrics <metrics
+    labels='customer="carol",key_id="[0-9a-f]\{64\}"'
+    grep -x "tccp_customer_vms{$labels,state=\"running\"} 1" metrics
+    grep -x "tccp_customer_vcpus{$labels,state=\"stopped\"} 0" metrics
+    grep -x "tccp_customer_memory_bytes{$labels,state=\"running\"} $((64 << 20))" metrics
+    grep -x "tccp_customer_disk_bytes{$labels} $((2 << 20))" metrics
+    refute grep -E '"(shop|orders|n1)"' metrics
+    while read -r name; do
+        grep -F "\`$name\`" "$TOP_SRCDIR/docs/operate/monitoring.md"
+    done < <(sed -n 's/^# TYPE tccp_\(customer[a-z_]*\).*/\1/p' metrics)
+}
+
 @test "a VM's page says who can read it, and shows its chain, key releases, health, disks, backups and usage" {
     local id
 

@@ -87,3 +87,43 @@ TEST(the_fullest_node_counts_but_is_not_named)
     assert_false(renders(&snapshot, "shared-directory"));
     assert_false(renders(&snapshot, "rack7"));
 }
+
+TEST(a_customers_vms_are_summed_by_state_under_a_safe_name)
+{
+    static const char *const states[] = {"running", "migrating", "stopped",
+                                         "stopped", "deleted",   "unknown"};
+    const struct digest key_id = {{0}};
+    Tccp__QuotaBound disk = {.name = protobuf_string("disk"), .used = 7}, *bounds[] = {&disk};
+    Tccp__QuotaStatus by_default = TCCP__QUOTA_STATUS__INIT;
+    Tccp__QuotaStatus own = {.customer = protobuf_string("a\"\n"),
+                             .key_id = protobuf_data(digest_view(&key_id)),
+                             .n_bounds = 1,
+                             .bounds = bounds};
+    Tccp__QuotaStatus *quotas[] = {&by_default, &own};
+    Tccp__VmStatus items[ARRAY_SIZE(states)], *vms[ARRAY_SIZE(states)];
+    struct web_snapshot snapshot = {.quotas =
+                                        &(Tccp__QuotasReply){.n_quotas = 2, .quotas = quotas}};
+    OWN(writer) struct writer writer = writer_new(1 << 20);
+    const char *text;
+
+    for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
+        tccp__vm_status__init(vms[i] = &items[i]);
+        items[i].state = protobuf_string(states[i]);
+        items[i].customer = own.key_id;
+        items[i].vcpu_count = 10U << i;
+    }
+    items[3].suspension = protobuf_string("saved");
+    /* Without the list of VMs, zeroes would be a wrong bill. */
+    web_customer_metrics_write(&writer, &snapshot);
+    assert_int_equal(writer.size, 0);
+    snapshot.vms = &(Tccp__VmsReply){.n_vms = ARRAY_SIZE(vms), .vms = vms};
+    web_customer_metrics_write(&writer, &snapshot);
+    writer_u8(&writer, 0);
+    text = (const char *)writer.data;
+    assert_non_null(strstr(text, "\ntccp_customer_vcpus{customer=\"a%22%0A\",key_id=\"0000"));
+    assert_non_null(strstr(text, "\",state=\"running\"} 30\n"));
+    assert_non_null(strstr(text, "\",state=\"stopped\"} 40\n"));
+    assert_non_null(strstr(text, "\",state=\"suspended\"} 80\n"));
+    assert_non_null(strstr(text, "0000\"} 7\n"));
+    assert_null(strstr(text, "customer=\"\""));
+}
