@@ -106,6 +106,7 @@ tccp_store_self_signed: true
 # --- tccp-web: see tccp-web.conf(5) ---
 
 tccp_web_listen: ""
+tccp_web_customer_metrics: false
 tccp_web_page_listen: unix:/run/tccp-web/page.sock
 
 # --- Backups of the coordinator ---

@@ -14,6 +14,8 @@
       addr: "{{ tccp_coordinators }}"
       identity: /var/lib/tccp-web/auditor.key
       listen: "{{ tccp_web_listen }}"
+      # Older releases refuse the key.
+      customer-metrics: "{{ true if tccp_web_customer_metrics | bool else '' }}"
       page-listen: "{{ tccp_web_page_listen }}"
 
 - name: Start tccp-web, or restart it if it is out of date
