@@ -138,7 +138,7 @@ web_sees_all_members() {
     local before
 
     lab renew tc3
-    lab_continue "$(manual upgrade.md 'Replace a member' && manual upgrade.md 'Admit the machine')"
+    lab_continue "$(echo host=tc3 && manual upgrade.md 'Replace a host' && manual upgrade.md 'Admit the machine')"
     wait_until 60 holds '.failures_tolerated == 1 and .manifest_version == 2' status
     lab in tc3 test -s /etc/tccp/store-logins/nodes
     before=$(invocation tc2 tcd)
@@ -151,7 +151,7 @@ web_sees_all_members() {
     cp -r "$site/packages" "$TCCP_LAB/shared/"
     lab in n2 tee /etc/apt/sources.list <<<'deb [trusted=yes] file:/srv/tccp/packages ./'
     host_vars n2 'tccp_packages: ""' 'tccp_vm_memory_mib: ""' "tccp_version: $(dpkg-deb -f "$site"/packages/tccp-cli_* Version)"
-    lab_continue "$(manual upgrade.md 'Replace a node' && manual upgrade.md 'Admit the machine')"
+    lab_continue "$(echo host=n2 && manual upgrade.md 'Replace a host' && manual upgrade.md 'Admit the machine')"
     operator vm migrate web --node n2 --wait
 }
 
