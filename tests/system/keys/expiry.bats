@@ -178,6 +178,16 @@ endorse() {
     [ ! -e forged ]
 }
 
+# findings: prints the codes that `doctor` would report for tc1. As root, it would change to the user tccp.
+findings() {
+    later unshare --map-user=1 "$TOP_BUILDDIR/tcd/tcd" --check --config="$perimeter/tc1/tcd.conf" | cut -f 2
+}
+
+@test "the check of a waiting member names the endorsement, and not the network" {
+    run findings
+    [[ $output == *endorsement-invalid* && $output != *member-unreachable* ]]
+}
+
 @test "a waiting member ignores a damaged bundle and an endorsement of another seed" {
     local key
 

@@ -94,7 +94,8 @@ recovery_follow() {
 
 status_is_usable_on() {
     run -0 perimeter_local "$1" status || return
-    [[ $output == *"need an operator's identity"*"VMs count as running"* && $output != *"not the leader"* ]]
+    [[ $output == *"need an operator's identity"*"VMs count as running"* && $output != *"not the leader"* ]] || return
+    [[ $output != *"reference sets could not be read"* ]]
 }
 
 @test "status works on every member's socket, and says where its hints work" {

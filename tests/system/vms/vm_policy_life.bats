@@ -106,6 +106,7 @@ node_upgrade() {
     eventually 60 n1 tc1 -- shows '.state == "stopped" and (.detail // "" | test("policy"))' vm get job
     [ "$(perimeter_qemus n2)" = "$qemu" ]
     fails_with "latest policy change is missing" perimeter_ctl vm start db
+    shows '.next | test("owner runs `(tccpctl )?vm policy set db`$")' vm get db
 }
 
 @test "the client refuses a coordinator that withholds a change, and the proof of a lower number" {

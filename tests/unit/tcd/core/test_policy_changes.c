@@ -1,5 +1,6 @@
 /* The state's rules for policy changes. Every test ends by restoring the state from a snapshot. */
 #include "tcd/core/disk/disk_labels.h"
+#include "tcd/core/disk/disks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/vm/placement.h"
 #include "tests/support/base/test.h"
@@ -307,6 +308,7 @@ TEST(a_vm_whose_change_was_forgotten_starts_only_after_a_higher_one)
     fixture_must(&fixture, fixture_vm_command(&fixture, COMMAND_VM_LOCATED, WEB));
     fixture_restore(&fixture);
     assert_verdict(start_on(NEW_NODE), "policy-outdated");
+    assert_non_null(strstr(disk_waits_for(fixture.registry, web(), false).text, "`vm policy set"));
     command = fixture_policy_change(web());
     command.policy_changed.number = 2;
     assert_verdict(command, "stale-version");

@@ -162,6 +162,18 @@ TEST(a_snapshot_and_a_recovery_are_gaps)
     assert_string_equal(world.page.events[0]->kind.text, "recovered");
 }
 
+TEST(a_vm_that_a_recovery_does_not_find_is_reported_as_lost)
+{
+    OWN(world) struct world world = {0};
+
+    world_start(&world);
+    apply(&world, fixture_recovery(&world.core));
+    apply(&world, fixture_vm_command(&world.core, COMMAND_VM_LOCATED, 1));
+    assert_int_equal(read_tail(&world, NULL, 1), 1);
+    assert_string_equal(world.page.events[0]->text, "lost");
+    assert_true(world.page.events[0]->is_warning);
+}
+
 TEST(a_long_text_is_cut_between_characters)
 {
     OWN(world) struct world world = {0};
