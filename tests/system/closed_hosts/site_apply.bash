@@ -36,12 +36,26 @@ images_build()
     for role in "${roles[@]}"; do
         image_words=${words[*]} image_make "$out/$role.efi" "$role" "${given[--version]}" "${given[--perimeter]}" \
             "${given[--epoch]}"
+        install -D /dev/stdin "$out/$role.root/usr/bin/program" <<<"$role ${given[--version]}"
     done
 }
 
-# Like init, this starts tcd once the host has a bundle.
+# Members are named tcN, and nodes nN.
+host_address()
+{
+    case $1 in
+    tc*) echo "192.0.2.1${1#tc}" ;;
+    *) echo "192.0.2.2${1#n}" ;;
+    esac
+}
+
+# Like init, this starts a node's launcher at once, and tcd once the host has a bundle.
 member_service()
 {
+    if [ -e launcher.conf ]; then
+        exec "$programs/nodeagent/launcher/tccp-launcher" --config="$PWD/launcher.conf" \
+            2> >(sed -u 's/^/tccp-launcher: /' >>log)
+    fi
     until [ -e run/etc/tcd.conf ]; do
         sleep 0.1
     done
@@ -82,11 +96,13 @@ member_machine()
 # member_install NAME: writes the drive that the site has made for this member, and switches it on.
 member_install()
 {
-    local home=$perimeter/$1 address=192.0.2.1${1#tc}
+    local home=$perimeter/$1 address
 
+    address=$(host_address "$1")
     process_end "$1"
     rm -rf "$home"/{records,run,trial,next}
     mkdir -p "$home"/{records,firmware/"$1",proc/sys/kernel/random,sys/class/net/eth0,run/{tccp,etc,evidence}}
+    [[ -e $home/identity || $1 == tc* ]] || perimeter_host node "$1"
     [ -e "$home/identity" ] || perimeter_host member "$1"
     echo 52:54:00:00:00:01 >"$home/sys/class/net/eth0/address"
     echo 1 >"$home/sys/class/net/eth0/carrier"
@@ -95,16 +111,27 @@ member_install()
         "$home/firmware/$1" "$home/firmware/$1" >"$home/tpm.conf"
     printf 'perimeter = "%s"\ncoordinators = {"%s:7440"}\n' "$(tccpctl ete show ete -o name)" "$address" |
         cat - "$home/tpm.conf" >"$home/agent.conf"
+    [[ $1 == tc* ]] || node_configure "$1"
     : >"$home/firmware/$1/unused.conf"
     cp --sparse=always "drives/$1.img" "$home/drive"
     ip address replace "$address/32" dev lo
     member_start "$1"
 }
 
+# A node's launcher and agent have an ordinary configuration, and the disks of its VMs stay in its directory.
+node_configure()
+(
+    cd "$perimeter" || return
+    tccpctl ete show desk/ete -o name >id
+    perimeter_accelerator=tcg perimeter_vm_uid=$((1400000 + 1000 * ${1#n})) launcher_add "$1"
+    printf 'perimeter = "%s"\ncoordinators = {"%s:7440"}\nstate-directory = "%s/state"\n' "$(<id)" \
+        "$(host_address tc1)" "$perimeter/$1" | cat - "$1/tpm.conf" >"$1/nodeagent.conf"
+)
+
 member_start()
 {
     # shellcheck disable=SC2016  # for that shell
-    process_start "$1" bash -c '. "$0" && member_machine "$@"' "$site_support" "$1" "192.0.2.1${1#tc}"
+    process_start "$1" bash -c '. "$0" && member_machine "$@"' "$site_support" "$1" "$(host_address "$1")"
 }
 
 tccpctl()
