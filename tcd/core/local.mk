@@ -78,5 +78,6 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/state.h \
 	%D%/tenant/users.c %D%/tenant/users.h \
 	%D%/vm/vm_life.c \
+	%D%/vm/restarts.c %D%/vm/restarts.h \
 	%D%/vm/vm_observed.c %D%/vm/vm_observed.h \
 	%D%/vm/vms.c %D%/vm/vms.h

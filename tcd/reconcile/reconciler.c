@@ -83,9 +83,7 @@ static void on_decided(void *argument, const struct digest *id, enum command_kin
         log_event(LOG_NOTICE, "vm-restarted", "vm=%s generation=%llu detail=\"%s\"",
                   hex_short(digest_view(&vm->id)).text, (unsigned long long)vm->generation,
                   vm->detail);
-        if (!suspension_is_saved(vm)) {
-            fencing_back_off(reconciler->fencing, vm);
-        }
+        fencing_back_off(reconciler->fencing, vm);
         key_release_begin(reconciler->keys, id, ORDER_LAUNCH);
         fencing_restart_next(reconciler->fencing);
     } else if (kind == COMMAND_VM_READOPTED || kind == COMMAND_OWNERSHIP_REVERTED) {

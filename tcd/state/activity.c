@@ -1,5 +1,7 @@
 #include "tcd/state/activity.h"
 
+#include "tcd/core/vm/restarts.h"
+
 #include <stdlib.h>
 
 /* A migration is not timed if this many later ones begin before it ends. */
@@ -51,7 +53,9 @@ static void count_end(uint64_t *values, const struct vm *vm, enum command_kind k
     const bool is_new = kind == COMMAND_VM_FENCED || audit_entry_text(entry, "detail").size > 0;
 
     if (vm && vm->state == VM_LOST && is_new) {
-        values[vm->lost_with_node ? MEASURE_VMS_LOST : MEASURE_LAUNCHES_FAILED]++;
+        const bool has_run = vm->lost_with_node && !restarts_have_failed(vm);
+
+        values[has_run ? MEASURE_VMS_LOST : MEASURE_LAUNCHES_FAILED]++;
     }
 }
 

@@ -8,6 +8,7 @@
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"
 #include "tcd/core/vm/placement.h"
+#include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -227,9 +228,13 @@ static void of_restart(const struct registry *registry, struct list *list)
 
     if (pending_is_to_restart(registry, vm)) {
         const struct placement_demand demand = placement_demand_of(vm, NULL);
+        /* The cause of a failed start may lie with its node, so any other one is preferred. */
         const struct node *node =
-            placement_pick(registry, &demand, suspension_avoided_node(registry, vm));
+            restarts_have_failed(vm) ? placement_pick(registry, &demand, vm->owner.node) : NULL;
 
+        if (!node) {
+            node = placement_pick(registry, &demand, suspension_avoided_node(registry, vm));
+        }
         if (node) {
             add(list, PENDING_RESTART, node);
         }

@@ -227,7 +227,8 @@ static bool grant_was_unused(const struct registry *registry, const struct vm *v
            registry_node(registry, vm->owner.node)->standing == NODE_GOOD;
 }
 
-bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_cause cause)
+bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_cause cause,
+                        bool is_retried)
 {
     const struct command *command = registry->command;
     struct vm_suspension *suspension = &vm->suspension;
@@ -238,8 +239,8 @@ bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_caus
         phase_enter(registry, vm, SUSPENSION_SAVED, WAKE_ON_REQUEST);
     }
     if (suspension_is_saved(vm)) {
-        /* A resume that has failed would fail again, unless the cause was the loss of the node. */
-        if (cause != STOP_LOST || suspension_is_in_doubt(registry, vm)) {
+        /* A resume that an owner has asked for is repeated only after the loss of the node. */
+        if ((cause != STOP_LOST && !is_retried) || suspension_is_in_doubt(registry, vm)) {
             suspension->wake = WAKE_ON_REQUEST;
         }
         return true;

@@ -42,7 +42,8 @@ enum refusal_code suspension_find(struct registry *registry, const struct comman
 enum refusal_code suspension_check_command(struct registry *registry, const struct vm *vm,
                                            enum command_kind kind);
 /* Called before the VM's end is decided. Returns true if the VM is suspended afterwards. */
-bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_cause cause);
+bool suspension_end_run(struct registry *registry, struct vm *vm, enum stop_cause cause,
+                        bool is_retried);
 /* Called before a start raises the generation. */
 void suspension_start(struct vm *vm);
 /* Called when a grant is issued, which uses the saved memory up. */

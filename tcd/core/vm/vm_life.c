@@ -29,6 +29,7 @@
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rekeys.h"
+#include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
@@ -243,6 +244,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     disk_restart(registry, vm);
     suspension_start(vm);
     rescue_run_start(vm, command);
+    restarts_note_start(registry, vm);
     if (!suspension_is_saved(vm) || vm->health.response != HEALTH_IGNORE) {
         health_begin_anew(vm);
     }
@@ -344,8 +346,8 @@ static bool goes_with_node(const struct registry *registry, const struct vm *vm)
            (vm->state != VM_LAUNCHING || (vm_disk_lasts(vm) && !digest_is_zero(&vm->measurement)));
 }
 
-/* The agent that held the VM saw its QEMU or its disk engine die. A start that fails is no crash:
- * it would fail again. A later registration cannot know that the VM has really ended. */
+/* The agent that held the VM saw its QEMU or its disk engine die. A start that fails is no crash;
+ * see restarts.h. A later registration cannot know that the VM has really ended. */
 static bool has_crashed(const struct registry *registry, const struct vm *vm, enum stop_cause cause)
 {
     return registry_level(registry) >= LEVEL_CRASH_RESTART && cause == STOP_FAILED &&
@@ -359,8 +361,9 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
 {
     const bool is_stopped =
         cause == STOP_ENDED || (cause == STOP_LOST && vm->stop_requested && vm_disk_lasts(vm));
+    const bool is_retried = restarts_note_end(registry, vm, cause);
 
-    if (suspension_end_run(registry, vm, cause)) {
+    if (suspension_end_run(registry, vm, cause, is_retried)) {
         vm_decide_stopped(registry, vm);
         audit_number(registry, "saved-generation", suspension_generation(vm));
         return;
@@ -369,8 +372,8 @@ static void decide_end(struct registry *registry, struct vm *vm, enum stop_cause
     if (!vm->stop_requested) {
         ownership_note_action(registry, vm, ACTION_STOP);
     }
-    vm->lost_with_node =
-        (cause == STOP_LOST || has_crashed(registry, vm, cause)) && goes_with_node(registry, vm);
+    vm->lost_with_node = is_retried || ((cause == STOP_LOST || has_crashed(registry, vm, cause)) &&
+                                        goes_with_node(registry, vm));
     if (vm->stop_requested && registry_level(registry) >= LEVEL_FINAL_STOPS) {
         vm->peer_complete = false;
     }

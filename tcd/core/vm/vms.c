@@ -17,6 +17,7 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/rescue_run.h"
+#include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -196,7 +197,8 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
                                 : recovery_seeks(registry, vm);
     /* Only a stopped VM can get back the settings with which it did start. */
     const bool has_failed = registry_level(registry) >= LEVEL_FAILED_STARTS && vm_has_setup(vm) &&
-                            !vm->lost_with_node && vm->generation == vm->start_generation + 1;
+                            (restarts_have_failed(vm) ||
+                             (!vm->lost_with_node && vm->generation == vm->start_generation + 1));
     const unsigned lasting =
         (vm_disk_lasts(vm) || has_failed) && !is_awaited ? vm_moves_lasting[kind] : 0;
     const unsigned seconds = vm_data_disk_count(vm) > 0 ? vm_moves_seconds[kind] : 0;
@@ -393,6 +395,10 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
     count_owner(registry, vm, ADDED);
     if (state == VM_STOPPED || state == VM_DELETED) {
         rescue_run_forget(vm);
+    }
+    if (state == VM_RUNNING || state == VM_DELETED ||
+        (state == VM_STOPPED && !suspension_is_saved(vm))) {
+        vm->failure_count = 0;
     }
     if (state != VM_LOST && state != VM_STOPPED) {
         vm->missed_generation = 0;

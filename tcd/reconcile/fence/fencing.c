@@ -3,6 +3,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
 #include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/reconcile/base/record_map.h"
 
@@ -117,13 +118,18 @@ static void restart_tried(void *argument, enum status status)
     context_propose(restart.fencing->context, vm, node, &command);
 }
 
+/* A suspension is no failure, so the resume neither waits nor delays a later restart. */
+static bool is_first_resume(const struct vm *vm)
+{
+    return suspension_is_saved(vm) && !restarts_have_failed(vm);
+}
+
 static bool restart_may_begin(const struct fencing *fencing, const struct vm *vm,
                               const struct node *node)
 {
     const struct fence_record *record = record_map_find(fencing->records, &vm->id);
 
-    return (!record || fencing->context->now_ms >= record->restart_at_ms ||
-            suspension_is_saved(vm)) &&
+    return (!record || fencing->context->now_ms >= record->restart_at_ms || is_first_resume(vm)) &&
            context_reaches(fencing->context, node);
 }
 
@@ -173,6 +179,9 @@ void fencing_back_off(struct fencing *fencing, const struct vm *vm)
 {
     struct fence_record *record = record_map_get(fencing->records, &vm->id);
 
+    if (is_first_resume(vm)) {
+        return;
+    }
     if (record->restart_at_ms == 0 ||
         fencing->context->now_ms > record->restart_at_ms + RESTART_REST_MAX_MS) {
         record->restart_backoff =

@@ -129,6 +129,7 @@ TEST(a_resume_uses_the_saved_memory_up)
 TEST(a_resume_that_fails_before_its_grant_leaves_the_vm_suspended)
 {
     const uint64_t label = suspend_on(ALONE);
+    struct command refusal;
 
     assert_string_equal(start_on(ALONE), "none");
     for (unsigned power_cuts = 0; power_cuts < 2; power_cuts++) {
@@ -139,7 +140,13 @@ TEST(a_resume_that_fails_before_its_grant_leaves_the_vm_suspended)
         assert_string_equal(pending_names(), "restart@2");
         assert_done(OF_VM_AT(COMMAND_RESTART_AUTHORIZED, ALONE));
     }
+    /* The resume has become an automatic one, so only a refused disk ends the attempts. */
     assert_done(refused((struct disk_state){0}));
+    assert_string_equal(pending_names(), "restart@2");
+    assert_done(OF_VM_AT(COMMAND_RESTART_AUTHORIZED, ALONE));
+    refusal = refused((struct disk_state){0});
+    refusal.vm.refused = (struct disk_refusal){vm()->id, "disk-missing"};
+    assert_done(refusal);
     assert_true(suspension_is_saved(vm()));
     assert_int_equal(suspension_generation(vm()), label);
     assert_string_equal(pending_names(), "");

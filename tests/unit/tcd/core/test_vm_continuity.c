@@ -1,5 +1,6 @@
 /* VMs after a crash, under an expired manifest, and once their grant has run out. */
 #include "tcd/core/vm/pending.h"
+#include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/core_fixture.h"
@@ -50,9 +51,85 @@ static void manifest_expires(void)
     assert_verdict(fixture_command(&fixture, COMMAND_MANIFEST_EXPIRED), REFUSAL_NONE);
 }
 
-TEST(a_crashed_vm_is_restarted_but_a_start_that_fails_is_not_repeated)
+static bool is_down(void)
+{
+    return restarts_vm_is_down(fixture.registry, fixture_vm(&fixture, 1));
+}
+
+static void crash_and_restart(void)
 {
     start(LEVEL_LATEST);
+    assert_false(is_down());
+    assert_true(restarts_after(STOP_FAILED));
+    assert_true(is_down());
+    assert_verdict(vm_command(COMMAND_RESTART_AUTHORIZED), REFUSAL_NONE);
+}
+
+TEST(a_restart_that_fails_is_repeated_on_another_node_and_the_vm_is_down_until_it_runs)
+{
+    struct pending pending[PENDING_COUNT_MAX];
+
+    crash_and_restart();
+    assert_true(restarts_after(STOP_FAILED));
+    assert_int_equal(pending_of_vm(fixture.registry, fixture_vm(&fixture, 1), pending), 1);
+    assert_int_equal(pending[0].kind, PENDING_RESTART);
+    assert_ptr_equal(pending[0].node, fixture_node(&fixture, 1));
+    assert_verdict(vm_command(COMMAND_RESTART_AUTHORIZED), REFUSAL_NONE);
+    assert_true(is_down());
+    assert_true(restarts_after(STOP_LOST));
+    assert_verdict(vm_command(COMMAND_RESTART_AUTHORIZED), REFUSAL_NONE);
+    fixture_grant(&fixture, 1);
+    assert_verdict(vm_command(COMMAND_LAUNCHED), REFUSAL_NONE);
+    assert_false(is_down());
+    fixture_stop(&fixture);
+}
+
+TEST(a_restart_that_refuses_a_disk_or_may_still_run_is_not_repeated_but_the_vm_is_down)
+{
+    struct command end;
+
+    crash_and_restart();
+    end = vm_command(COMMAND_VM_STOPPED);
+    end.vm.cause = STOP_FAILED;
+    end.vm.refused = (struct disk_refusal){fixture_vm(&fixture, 1)->id, "disk-older"};
+    assert_verdict(end, REFUSAL_NONE);
+    assert_false(pending_is_to_restart(fixture.registry, fixture_vm(&fixture, 1)));
+    assert_true(is_down());
+    fixture_stop(&fixture);
+
+    crash_and_restart();
+    fixture_register(&fixture, 0);
+    assert_false(restarts_after(STOP_FAILED));
+    assert_true(is_down());
+    fixture_stop(&fixture);
+}
+
+TEST(a_stop_ends_the_retries_and_the_alert)
+{
+    crash_and_restart();
+    assert_verdict(vm_command(COMMAND_VM_STOP_REQUESTED), REFUSAL_NONE);
+    assert_false(restarts_after(STOP_FAILED));
+    assert_false(is_down());
+    fixture_stop(&fixture);
+}
+
+TEST(a_launch_that_fails_is_neither_repeated_nor_an_alert)
+{
+    struct command end;
+
+    start(LEVEL_LATEST);
+    assert_verdict(fixture_launch(&fixture, 2, 0), REFUSAL_NONE);
+    end = fixture_vm_command(&fixture, COMMAND_VM_STOPPED, 2);
+    end.vm.cause = STOP_FAILED;
+    assert_verdict(end, REFUSAL_NONE);
+    assert_false(pending_is_to_restart(fixture.registry, fixture_vm(&fixture, 2)));
+    assert_false(restarts_vm_is_down(fixture.registry, fixture_vm(&fixture, 2)));
+    fixture_stop(&fixture);
+}
+
+TEST(an_earlier_level_does_not_repeat_a_restart_that_fails)
+{
+    start(LEVEL_RETRIES - 1);
     assert_true(restarts_after(STOP_FAILED));
     assert_verdict(vm_command(COMMAND_RESTART_AUTHORIZED), REFUSAL_NONE);
     assert_false(restarts_after(STOP_FAILED));
