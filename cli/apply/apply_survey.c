@@ -150,6 +150,7 @@ static void difference_add(struct apply_survey *survey, const struct vm_field *f
 static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_refusal)
 {
     const struct owned_vm *vm = &survey->vm;
+    const struct vm_launch_request *request = &survey->file->input.request;
     const struct vm_origin origin = owned_vm_origin(vm);
     const struct digest user_data = sha256(survey->wanted.boot.user_data);
     struct vm_spec actual, *wanted = &survey->wanted;
@@ -157,6 +158,8 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
 
     TRY(vm_spec_of_status(&vm->request, &vm->settings, vm->status, &actual, ret_refusal));
     TRY(owned_vm_open_boot_data(vm, &boot_data, &actual.boot));
+    fence_defaults_keep(&wanted->settings.policy, request->fence_gaps,
+                        actual.settings.policy.after_ms, request->context_is_from_join);
     /* No key stands for this flag of earlier releases (ADR 73), so it stays as it is. */
     wanted->settings.policy.needs_host_profile = actual.settings.policy.needs_host_profile;
     /* The launch may have required the profile without a key in the file. */

@@ -5,10 +5,13 @@
 #include "cli/disk/disk_deletion.h"
 #include "cli/disk/disk_options.h"
 
+#include "lib/base/time_text.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/disk_change.h"
 #include "lib/client/disk/pool_move.h"
+#include "lib/client/launch/fence_defaults.h"
 #include "lib/client/vm/vm_disk_text.h"
+#include "lib/client/vm/vm_owner.h"
 #include "lib/client/vm/vm_tpm.h"
 
 /* --- resize --- */
@@ -78,6 +81,25 @@ static enum exit_code vm_disk_accept(struct cli *cli)
 
 /* --- move --- */
 
+/* The move is safe with any --after, but an owner expects a quick restart from shared storage. */
+static enum exit_code long_fence_warn(struct client_session *session, const char *word)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(owned_vm) struct owned_vm owned = {0};
+    const Tccp__VmStatus *vm;
+
+    CLI_TRY(vm_look_up(session, word, true, &response, &vm));
+    if (owned_vm_take(session, vm, &owned, NULL) == STATUS_OK &&
+        owned.settings.policy.after_ms >= POLICY_AFTER_MS_LOCAL) {
+        client_warn(
+            session_context(session), "slow-restart",
+            "%s keeps its --after of %s, and waits that long to restart if its node dies; a "
+            "copy from `tccpctl vm copy` with --after 5m would not",
+            vm->name, duration_show(owned.settings.policy.after_ms / 1000).text);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code vm_disk_move(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -88,6 +110,7 @@ static enum exit_code vm_disk_move(struct cli *cli)
 
     CLI_TRY(vm_look_up_once(cli, &vms, &vm));
     CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(long_fence_warn(session, argument_at(cli, 0)));
     CLI_TRY(client_pool_move(session, vm, &has_moved));
     note(cli,
          has_moved ? "the disks of %s are in the Ceph pool now"

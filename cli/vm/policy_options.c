@@ -243,7 +243,8 @@ static enum exit_code values_set(const struct spec_text *given, const struct con
 }
 
 static enum exit_code file_read(const struct spec_text *given, const char *path,
-                                struct launch_policy *policy, bool *ret_names_restart)
+                                struct launch_policy *policy, bool *ret_names_restart,
+                                struct fence_gaps *ret_gaps)
 {
     OWN(config_file) struct config_file *file = NULL;
     char error[CONFIG_ERROR_SIZE] = "";
@@ -263,6 +264,8 @@ static enum exit_code file_read(const struct spec_text *given, const char *path,
     policy->may_migrate = config_flag(file, "may-migrate");
     policy->may_restart = config_flag(file, "may-restart");
     *ret_names_restart = config_has(file, "may-restart");
+    ret_gaps->after = !config_has(file, "after");
+    ret_gaps->on_quarantine = !config_has(file, "on-quarantine");
     policy->may_revert = config_flag(file, "may-revert");
     policy->may_suspend = config_flag(file, "may-suspend");
     if (config_has(file, "needs-host-profile")) {
@@ -315,18 +318,20 @@ static enum exit_code combination_check(const struct spec_text *given,
 }
 
 enum exit_code policy_read(const struct spec_text *given, const struct launch_policy *former,
-                           struct launch_policy *ret_policy, bool *ret_names_restart)
+                           struct launch_policy *ret_policy, bool *ret_names_restart,
+                           struct fence_gaps *ret_gaps)
 {
     struct launch_policy policy = {.after_ms = POLICY_AFTER_MS_DEFAULT};
     const char *path = spec_text_value(given, "policy");
     const bool restarts = spec_text_has(given, "may-restart");
     const bool stays_down = spec_text_has(given, "no-restart");
     bool file_names_restart = false;
+    struct fence_gaps gaps = {.after = !former, .on_quarantine = !former};
 
     /* A copy keeps this protection under a new policy, unless that says otherwise. */
     policy.needs_host_profile = former && launch_policy_needs_closed_hosts(former);
     if (path) {
-        CLI_TRY(file_read(given, path, &policy, &file_names_restart));
+        CLI_TRY(file_read(given, path, &policy, &file_names_restart, &gaps));
     }
     if (former && !path) {
         policy = *former;
@@ -358,6 +363,8 @@ enum exit_code policy_read(const struct spec_text *given, const struct launch_po
     CLI_TRY(combination_check(given, &policy));
     *ret_policy = policy;
     *ret_names_restart = restarts || stays_down || file_names_restart;
+    ret_gaps->after = gaps.after && !spec_text_has(given, "after");
+    ret_gaps->on_quarantine = gaps.on_quarantine && !spec_text_has(given, "on-quarantine");
     return EXIT_DONE;
 }
 

@@ -27,6 +27,7 @@
 
 #include "cli/common/spec_text.h"
 
+#include "lib/client/launch/fence_defaults.h"
 #include "lib/protocol/vm/launch_policy.h"
 
 #define X(type, name, max) +1
@@ -39,9 +40,10 @@ enum {
 const char *on_quarantine_name(enum on_quarantine response);
 
 /* former: stands for the file where none is given; may be NULL. *ret_names_restart: may_restart was
- * asked for or switched off, and is not left to the default. */
+ * asked for or switched off, and is not left to the default. What `former` supplies is no gap. */
 enum exit_code policy_read(const struct spec_text *given, const struct launch_policy *former,
-                           struct launch_policy *ret_policy, bool *ret_names_restart);
+                           struct launch_policy *ret_policy, bool *ret_names_restart,
+                           struct fence_gaps *ret_gaps);
 
 /* Adds "key=value,value", or the name of a host's trait. Pure. REFUSAL_MALFORMED, REFUSAL_LIMIT. */
 WARN_UNUSED enum status policy_require(struct launch_policy *policy, const char *text,
@@ -63,9 +65,10 @@ bool policy_key_is_list(const char *key);
      "pause or stop the VM when its node loses its lease (default: pause)"},                       \
     {"on-quarantine", 0, "ACTION",                                                                 \
      "fence, pause, stop or migrate the VM when its node is quarantined (default: fence, "         \
-     "which acts as for a lost lease)"},                                                           \
+     "which acts as for a lost lease; after `join`, pause if --after is 1d or more)"},             \
     {"after", 0, "DURATION",                                                                       \
-     "how long after the loss of the lease to act, up to 7d (default: 5m)"},                       \
+     "how long after the loss of the lease to act, up to 7d (default: 5m; after `join`, "          \
+     "1d for a VM with a local disk)"},                                                            \
     {"may-migrate", 0, NULL, "allow migration to another node"},                                   \
     {"max-pause", 0, "DURATION",                                                                   \
      "the longest pause that a migration may plan for a busy guest, from 50ms to 1m "              \

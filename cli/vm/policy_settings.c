@@ -1,5 +1,7 @@
 #include "cli/vm/policy_settings.h"
 
+#include "cli/common/settings.h"
+
 #include "lib/base/time_text.h"
 
 #include <stdio.h>
@@ -180,6 +182,9 @@ enum exit_code policy_settings_edit(const struct cli *cli, bool is_persistent,
 {
     const struct spec_text given = spec_text_of_options(cli);
     struct launch_policy base = *policy;
+    const uint64_t after_ms = policy->after_ms;
+    struct fence_gaps gaps;
+    const char *unset;
     bool has_old_flag, names_restart;
 
     CLI_TRY(unset_apply(cli, &base));
@@ -188,7 +193,11 @@ enum exit_code policy_settings_edit(const struct cli *cli, bool is_persistent,
     }
     /* policy_read() would turn this flag of earlier releases into the trait (ADR 73). */
     has_old_flag = TAKE(base.needs_host_profile);
-    CLI_TRY(policy_read(&given, &base, policy, &names_restart));
+    CLI_TRY(policy_read(&given, &base, policy, &names_restart, &gaps));
+    for (size_t i = 0; (unset = option_value_at(cli, "unset", i)); i++) {
+        gaps.on_quarantine |= strcmp(unset, "on-quarantine") == 0;
+    }
+    fence_defaults_keep(policy, gaps, after_ms, setting_has_join_defaults(cli));
     policy->needs_host_profile = has_old_flag;
     if (!names_restart) {
         policy->may_restart = is_persistent;

@@ -278,8 +278,14 @@ static enum exit_code launch_policy_read(const struct spec_text *given, bool is_
     if (request->allows_ordinary_hosts) {
         former.health.host_traits &= ~(1U << TRAIT_HOST_PROFILE);
     }
-    return policy_read(given, is_inherited ? &former : NULL, &request->spec.settings.policy,
-                       &request->names_restart);
+    CLI_TRY(policy_read(given, is_inherited ? &former : NULL, &request->spec.settings.policy,
+                        &request->names_restart, &request->fence_gaps));
+    /* The new VM may get another kind of disk than its source had. */
+    if (is_inherited && !spec_text_has(given, "policy") && fence_defaults_match(&former)) {
+        request->fence_gaps.after = !spec_text_has(given, "after");
+        request->fence_gaps.on_quarantine = !spec_text_has(given, "on-quarantine");
+    }
+    return EXIT_DONE;
 }
 
 static enum exit_code disks_leave_out(const struct spec_text *given,

@@ -66,6 +66,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/image/image_unseal.c %D%/image/image_unseal.h \
 	%D%/image/image_work.c %D%/image/image_work.h \
 	%D%/image/store_client.c %D%/image/store_client.h \
+	%D%/launch/fence_defaults.c %D%/launch/fence_defaults.h \
 	%D%/launch/host_choice.c %D%/launch/host_choice.h \
 	%D%/launch/launch.c %D%/launch/launch.h \
 	%D%/launch/launch_compat.c %D%/launch/launch_compat.h \

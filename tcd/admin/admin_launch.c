@@ -153,7 +153,7 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
     Tccp__LaunchPlaces places = TCCP__LAUNCH_PLACES__INIT;
     Tccp__LaunchObjection items[OBJECTION_COUNT], *pointers[OBJECTION_COUNT];
     struct placement_group groups[OBJECTION_COUNT] = {{0}};
-    const struct node *holder;
+    const struct node *holder, *chosen;
 
     TRY(holder_find(launch, &holder, ret_refusal));
     only = holder ?: only;
@@ -173,6 +173,9 @@ static enum status launch_show_places(struct launch *launch, struct refusal *ret
         }
     }
     places.node_count = groups[OBJECTION_NONE].count;
+    chosen = only ? only : placement_pick(registry, &demand, 0);
+    places.gets_local_disk =
+        places.node_count > 0 && chosen && !placement_shares_disk(chosen, demand.policy);
     places.objections = pointers;
     admin_answer(launch->call, &places.base);
     launch_free(launch);

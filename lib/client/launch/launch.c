@@ -1,6 +1,7 @@
 #include "lib/client/launch/launch.h"
 
 #include "lib/base/text.h"
+#include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/image/image_delivery.h"
 #include "lib/client/launch/launch_compat.h"
@@ -101,6 +102,43 @@ static enum exit_code begin(struct client_session *session, struct launch_job *l
     return launch_hosts_announce(launch, is_dry_run);
 }
 
+/* Only the coordinator knows whether the node that it would choose has shared storage. A refusal
+ * counts as no, and is left to the launch itself to report. */
+static enum exit_code local_disk_foresee(struct launch_job *launch)
+{
+    OWN(launch_message) struct launch_message message = {0};
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    CLIENT_TRY(launch_seal(launch));
+    CLIENT_TRY(launch_message_make(launch, &message));
+    exit_code = session_try(launch->session, SESSION_READ, "launch the VM",
+                            ADMIN_REQUEST(vm_launch_check, &message.body), &response);
+    if (exit_code == EXIT_DONE) {
+        launch->needs_local_disk = response->launch_places->gets_local_disk;
+    }
+    return session_refusal(launch->session) == REFUSAL_NONE ? exit_code : EXIT_DONE;
+}
+
+static enum exit_code fence_choose(struct launch_job *launch)
+{
+    const struct fence_gaps gaps = launch->request->fence_gaps;
+    const bool is_persistent = !launch->spec.is_ephemeral;
+    struct launch_policy *policy = &launch->spec.settings.policy;
+    const uint64_t inherited_ms = policy->after_ms;
+
+    if (gaps.after && is_persistent && policy->may_migrate && !launch->needs_local_disk) {
+        CLIENT_TRY(local_disk_foresee(launch));
+    }
+    fence_defaults_choose(policy, gaps,
+                          is_persistent && (launch->needs_local_disk || !policy->may_migrate));
+    if (launch->source->is_backup && policy->after_ms != inherited_ms) {
+        client_note(launch->client, "%s gets --after %s, which is the default for its kind of disk",
+                    launch->spec.settings.name, duration_show(policy->after_ms / 1000).text);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
 {
     if (launch->request->is_repeat) {
@@ -124,6 +162,9 @@ static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
     if (!launch->request->location) {
         CLIENT_TRY(image_delivery_arrange(launch->session, &launch->source->image, &launch->spec,
                                           is_dry_run, launch->location));
+    }
+    if (launch->request->context_is_from_join) {
+        CLIENT_TRY(fence_choose(launch));
     }
     return launch_seal(launch);
 }

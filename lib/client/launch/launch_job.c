@@ -180,6 +180,7 @@ static enum exit_code ephemeral_check(const struct launch_job *launch)
 enum exit_code launch_job_resolve(struct launch_job *launch)
 {
     launch->spec = launch->request->spec;
+    launch->needs_local_disk = launch->request->needs_local_disk;
     if (!launch_name_good(launch->spec.settings.name)) {
         return client_fail_usage(launch->client, "the VM's name cannot be that of a launch record");
     }

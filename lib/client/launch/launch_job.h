@@ -11,6 +11,7 @@
 
 #include "lib/client/base/launch_record.h"
 #include "lib/client/image/image_trust.h"
+#include "lib/client/launch/fence_defaults.h"
 #include "lib/client/launch/host_choice.h"
 #include "lib/client/session/session.h"
 #include "lib/client/vm/vm_proof.h"
@@ -39,6 +40,7 @@ struct vm_launch_request {
     struct vm_spec spec;   /* that of the source, with the caller's changes */
     uint32_t named_fields; /* a bit for each row of vm_fields[] that the caller has set */
     bool names_restart;    /* Otherwise a VM may restart if its disk is persistent. */
+    struct fence_gaps fence_gaps;
     bool allows_ordinary_hosts;
     bool context_needs_host_profile;
     bool context_is_from_join; /* A disk is then ephemeral only on request. */
@@ -84,6 +86,7 @@ struct launch_job {
     struct launch_request recorded; /* of a repeated launch; `spec` points into it */
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     bool has_first_format;
+    bool needs_local_disk; /* for the request's sake, or for that of the default of --after */
     struct launch_facts host_facts;
     enum host_choice hosts;
     struct client_session *session;

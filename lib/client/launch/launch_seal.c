@@ -195,7 +195,7 @@ enum exit_code launch_message_make(const struct launch_job *launch, struct launc
     message->body.node = protobuf_string(launch->request->node ?: "");
     message->body.is_repeat = launch->request->is_repeat;
     message->body.stays_stopped = launch->request->stays_stopped;
-    message->body.local_disk = launch->request->needs_local_disk;
+    message->body.local_disk = launch->needs_local_disk;
     message->body.later_disk_size = launch->request->later_disk_size;
     if (!digest_is_zero(&launch->request->predecessor)) {
         message->body.predecessor = protobuf_data(digest_view(&launch->request->predecessor));

@@ -318,7 +318,8 @@ static int restart_of(const char *file_text, const char *option)
     run_set(&run, "policy", path);
     run_set(&run, option, NULL);
     given = spec_text_of_options(&run.cli);
-    assert_int_equal(policy_read(&given, NULL, &policy, &is_named), EXIT_DONE);
+    assert_int_equal(policy_read(&given, NULL, &policy, &is_named, &(struct fence_gaps){0}),
+                     EXIT_DONE);
     return is_named ? policy.may_restart : -1;
 }
 
