@@ -117,6 +117,7 @@ static const struct answer_rule vm_rules[] = {
     {"allow", .show = SHOW_OR_NULL},
     {"network_problem", .show = SHOW_OR_NULL},
     {"boot_condition", .show = SHOW_OR_NULL},
+    {"run_condition", .show = SHOW_OR_NULL},
     {"second_key", .show = SHOW_OR_NULL},
     {"customer_name", .show = SHOW_OR_NULL},
     {"disk_size", .show = SHOW_OR_NULL},
@@ -269,6 +270,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
 {
     struct value *object = vm_value(plan, vm);
     const struct health_text health = health_remark(vm);
+    const bool is_for_people = cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE;
     struct phrase remark;
     /* A failed snapshot may stay for long, and must not hide what happens now. */
     const bool yields =
@@ -278,8 +280,9 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     if (migration_progress_of(vm)) {
         value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
     }
-    /* All other remarks come from the node, and are out of date if that is silent. */
-    if (wire_detail_is_unconfirmed(vm)) {
+    /* All other remarks come from the node, and are out of date if that is silent. A hang
+     * matters more than any of them. */
+    if (*vm->run_condition || wire_detail_is_unconfirmed(vm)) {
         value_set(object, "detail",
                   value_format("%s%s", vm->stop_pending ? "is being stopped; " : "", vm->detail));
     } else if (migration_progress_of(vm) && !*vm->detail) {
@@ -292,8 +295,9 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     } else if (loss_of(vm) && !remark_on(vm)) {
         value_set(object, "detail",
                   value_format("%s%s%s", vm->detail, *vm->detail ? "; " : "", loss_of(vm)));
-    } else if (!*vm->detail && remark_on(vm)) {
-        value_set_string(object, "detail", remark_on(vm));
+    } else if (remark_on(vm) && (!*vm->detail || vm_is_in(vm, WIRE_VM_RUNNING))) {
+        /* The detail of a running VM only says why it was last restarted. */
+        remark_prepend(object, remark_on(vm));
     }
     if (vm->rescue_image.len > 0) {
         remark_prepend(object, "rescue boot");
@@ -309,7 +313,11 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     if (vm->rekey_phase != 0) {
         remark_prepend(object, "rekey unfinished");
     }
-    if (*vm->health && (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE)) {
+    /* Scripts compare `state` with its released values, so they find this in `run_condition`. */
+    if (*vm->run_condition && is_for_people) {
+        value_set_string(object, "state", vm->run_condition);
+    }
+    if (*vm->health && is_for_people) {
         value_set_string(object, "health", health_verdict_show(vm, now_s()).text);
     }
     return object;
@@ -516,6 +524,12 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
         value_set_string(object, "next",
                          "it counts as running until its node reports, or until the node's lease "
                          "and the VM's --after time have run out");
+        return;
+    }
+    if (*vm->run_condition) {
+        value_set_string(
+            object, "next",
+            "if this lasts, end it with `tccpctl vm stop --force`, and start it again");
         return;
     }
     if (vm->rekey_phase != 0) {

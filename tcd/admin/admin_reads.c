@@ -13,6 +13,7 @@
 #include "tcd/core/cluster/recovery.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/index.h"
+#include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/nodes/refusals.h"
@@ -90,6 +91,7 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
 
     reply->vms_panicked += !vm_has_ended(vm) && condition.panicked_at_s > vm->guest.rebooted_at_s;
     reply->vms_network_problem += condition.problem[0] != '\0';
+    reply->vms_unresponsive += condition.run != NULL;
     reply->vms_firewall_partial += vm->recall.is_firewall_partial && vm->state != VM_DELETED;
     reply->vms_backup_overdue += vm_backups_are_overdue(vm, now);
     reply->vms_backup_blocked += backup_problem_blocks(problem);
@@ -131,6 +133,7 @@ static bool count_vms(const struct admin_session *session, struct vm_tally *tall
         count_guest(session, &survey, vm, reply);
         observed = vm_observe(registry, vm, time_wall_s());
         reply->vms_unconfirmed += observed.is_unconfirmed;
+        reply->vms_down += restarts_vm_is_down(registry, vm);
         switch (observed.state) {
         case VM_RUNNING:
             reply->vms_running++;

@@ -122,6 +122,26 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     }
 }
 
+/* For a VM that counts as running. What a node has said is out of date once it falls silent. */
+static void fill_run_condition(const struct admin *admin, const struct vm *vm, bool is_unconfirmed,
+                               Tccp__VmStatus *item)
+{
+    const struct run_condition *reported =
+        guest_control_condition(admin->reconciler->guests, vm).run;
+
+    if (is_unconfirmed) {
+        item->run_condition = protobuf_string("unconfirmed");
+    } else if (admin->node_server &&
+               !node_server_reaches(admin->node_server, vm->owner.registration)) {
+        /* The leader sees a lost connection long before the state shows a missed renewal. */
+        item->run_condition = protobuf_string("unconfirmed");
+        item->detail = protobuf_string(PHRASE_UNCONFIRMED "its node is not connected");
+    } else if (reported) {
+        item->run_condition = protobuf_string(reported->name);
+        item->detail = protobuf_string(reported->detail);
+    }
+}
+
 static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, const struct vm *vm)
 {
     const struct node *node = registry_node(admin_registry(session->admin), vm->owner.node);
@@ -148,10 +168,8 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
     item->rollback_suspected_at_s = rollback_suspected_s(admin_registry(session->admin), &vm->disk);
     item->needs_consent = rollback_needs_consent(admin_registry(session->admin), vm);
     item->detail = protobuf_string(observed.detail);
-    /* The leader sees a lost connection long before the state shows a missed renewal. */
-    if (observed.state == VM_RUNNING && !*item->detail && session->admin->node_server &&
-        !node_server_reaches(session->admin->node_server, vm->owner.registration)) {
-        item->detail = protobuf_string(PHRASE_UNCONFIRMED "its node is not connected");
+    if (observed.state == VM_RUNNING) {
+        fill_run_condition(session->admin, vm, observed.is_unconfirmed, item);
     }
     item->cause = protobuf_string(*item->detail ? cause_name(REFUSAL_NONE, item->detail) : "");
     if (download) {
@@ -303,14 +321,14 @@ static size_t size_of(const Tccp__VmStatus *item)
         DISK_PART_SIZE_MAX = 1536,
         SNAPSHOT_PART_SIZE_MAX = CORE_DETAIL_LENGTH_MAX + 160
     };
-    size_t size = REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) +
-                  strlen(item->cause) + strlen(item->allow) + strlen(item->network_problem) +
-                  strlen(item->boot_condition) + item->request.len + item->policy_change.len +
-                  item->cpu.len + item->launch_policy.len + item->last_words.len +
-                  strlen(item->disk_problem) + item->n_second_disks * DISK_NAME_SIZE_MAX +
-                  item->n_actions * ACTION_SIZE_MAX + item->owner_table.len + item->owner_list.len +
-                  item->n_owner_names * DISK_NAME_SIZE_MAX + item->rescue_image.len +
-                  item->signed_labels.len + item->former_owners.len;
+    size_t size =
+        REST_SIZE_MAX + item->n_cards * CARD_SIZE_MAX + strlen(item->detail) + strlen(item->cause) +
+        strlen(item->allow) + strlen(item->network_problem) + strlen(item->boot_condition) +
+        strlen(item->run_condition) + item->request.len + item->policy_change.len + item->cpu.len +
+        item->launch_policy.len + item->last_words.len + strlen(item->disk_problem) +
+        item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX +
+        item->owner_table.len + item->owner_list.len + item->n_owner_names * DISK_NAME_SIZE_MAX +
+        item->rescue_image.len + item->signed_labels.len + item->former_owners.len;
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];

@@ -451,6 +451,19 @@ static void look_at_guests(const struct finder *finder)
              "VMs count as running, but their nodes are silent or no longer trusted (%u)",
              status->vms_unconfirmed);
     }
+    if (status->vms_unresponsive) {
+        tell(finder, PROBLEM_VMS_UNRESPONSIVE, "",
+             "`tccpctl vm list` names them; an operator should check their nodes and storage, and "
+             "`tccpctl vm stop NAME --force` ends one that does not recover",
+             "VMs count as running, but hang or were halted (%u)", status->vms_unresponsive);
+    }
+    if (status->vms_down) {
+        tell(finder, PROBLEM_VMS_DOWN, "",
+             "`tccpctl vm list` says why; once the cause is fixed, `tccpctl vm start NAME` starts "
+             "one without waiting for the next attempt",
+             "VMs have failed, and their automatic restart has not succeeded yet (%u)",
+             status->vms_down);
+    }
     if (status->vms_lost) {
         tell(finder, PROBLEM_VMS_LOST, "",
              "`tccpctl vm list` says why, and `tccpctl vm get NAME` what one waits for; once a "

@@ -27,6 +27,7 @@ struct sighting {
     uint64_t grant_generation; /* of its last grant; 0: it never had one */
     uint64_t start_generation; /* 0: its agent does not know */
     bool was_handed_on;        /* all of its state may have gone to a migration's destination */
+    bool is_running;           /* under a grant that has not run out */
     /* From the label of its boot disk, as that node has read it; zeroes without one. */
     struct vm_hardware hardware;
     uint64_t disk_writer;

@@ -120,6 +120,7 @@ void vm_search_add_copy(struct vm_search *search, const struct vm *vm, const str
         sighting.grant_generation = copy->history->grant_generation;
         sighting.start_generation = copy->history->start_generation;
         sighting.was_handed_on = copy->history->handed_on;
+        sighting.is_running = copy->history->is_running;
     }
     record->sightings =
         reallocarray(record->sightings, record->sighting_count + 1, sizeof sighting);
@@ -167,6 +168,14 @@ void vm_search_tick(struct vm_search *search)
     }
 }
 
+/* No history starts a VM elsewhere before its grant has run out, so no silent node can run this
+ * one. Without this, one dead node would keep all VMs with local disks waiting for a day. */
+static bool runs_beside_its_disk(const struct vm *vm, const struct sighting *chosen)
+{
+    return chosen && chosen->is_running && !chosen->was_handed_on && vm_disk_is_local(vm) &&
+           chosen->node == vm->disk.node;
+}
+
 /* A node that is silent may run it, by a grant that the state knows nothing of, until its fence. */
 static bool is_time_to_decide(const struct vm_search *search, const struct vm *vm)
 {
@@ -175,7 +184,7 @@ static bool is_time_to_decide(const struct vm_search *search, const struct vm *v
         record ? recovery_choose(vm, record->sightings, record->sighting_count) : NULL;
 
     return search->since_ms != 0 &&
-           (search->all_have_shown ||
+           (search->all_have_shown || runs_beside_its_disk(vm, chosen) ||
             rotation_knows_place(context_registry(search->context), vm, chosen) ||
             search->context->now_ms - search->since_ms >
                 fencing_delay_ms(vm, search->longest_lease_s));

@@ -34,6 +34,7 @@ struct guest_record {
     uint64_t start_generation, generation; /* that it is about */
     uint64_t allow_number, panicked_at_s;
     const char *boot; /* as in struct guest_condition */
+    const struct run_condition *run;
     struct bytes last_words;
     char problem[GUEST_PROBLEM_LENGTH_MAX + 1];
     unsigned disk_count;
@@ -155,6 +156,7 @@ struct guest_condition guest_control_condition(const struct guest_control *guest
         .panicked_at_s = record ? record->panicked_at_s : 0,
         .problem = record && !vm_has_ended(vm) ? record->problem : "",
         .boot = record && vm->state == VM_RUNNING ? record->boot : NULL,
+        .run = record && vm->state == VM_RUNNING ? record->run : NULL,
         .last_words = bytes_view(record && vm->guest.last_words.size == 0 ? &record->last_words
                                                                           : &vm->guest.last_words),
     };
@@ -336,6 +338,21 @@ static const char *boot_condition_name(Tccp__BootCondition condition)
     return condition == TCCP__BOOT_CONDITION__BOOT_CONDITION_SILENT ? "silent" : NULL;
 }
 
+static const struct run_condition *run_condition_of(Tccp__RunCondition condition)
+{
+    static const struct run_condition conditions[] = {
+        [TCCP__RUN_CONDITION__RUN_CONDITION_QEMU_SILENT] = {"unresponsive",
+                                                            "its QEMU has stopped answering"},
+        [TCCP__RUN_CONDITION__RUN_CONDITION_DISK_SILENT] =
+            {"unresponsive", "its disk engine or its storage has stopped answering"},
+        [TCCP__RUN_CONDITION__RUN_CONDITION_HALTED] =
+            {"halted", "QEMU has halted the guest after an internal error"},
+    };
+    const size_t index = (size_t)condition;
+
+    return index < ARRAY_SIZE(conditions) && conditions[index].name ? &conditions[index] : NULL;
+}
+
 static void record_update(const struct vm *vm, const Tccp__GuestStatus *message,
                           struct guest_record *record)
 {
@@ -347,6 +364,7 @@ static void record_update(const struct vm *vm, const Tccp__GuestStatus *message,
     record->generation = message->generation;
     record->allow_number = message->allow_number;
     record->boot = boot_condition_name(message->boot_condition);
+    record->run = run_condition_of(message->run_condition);
     node_text_copy(message->problem, record->problem, sizeof record->problem);
     disks_update(vm, message, record);
     /* A node to which it has moved knows nothing of an earlier panic. */

@@ -10,15 +10,22 @@
 
 #include "tcd/reconcile/base/context.h"
 
+/* Why a guest that counts as running makes no progress. */
+struct run_condition {
+    const char *name; /* VmStatus.run_condition */
+    const char *detail;
+};
+
 /* The pointers in these two are valid until the next message from a node is handled. */
 struct guest_condition {
-    bool is_allow_pending;       /* Its node has not confirmed the VM's firewall yet. */
-    uint64_t panicked_at_s;      /* since its last start; 0: it did not */
-    const char *problem;         /* with its NICs; "": none */
-    const char *boot;            /* VmStatus.boot_condition; NULL: none */
-    const char *owners;          /* VmStatus.owners_condition */
-    uint64_t rival_owner_number; /* see owner_records_rival_number() */
-    struct view last_words;      /* sealed under K_VM */
+    bool is_allow_pending;           /* Its node has not confirmed the VM's firewall yet. */
+    uint64_t panicked_at_s;          /* since its last start; 0: it did not */
+    const char *problem;             /* with its NICs; "": none */
+    const char *boot;                /* VmStatus.boot_condition; NULL: none */
+    const struct run_condition *run; /* NULL: none */
+    const char *owners;              /* VmStatus.owners_condition */
+    uint64_t rival_owner_number;     /* see owner_records_rival_number() */
+    struct view last_words;          /* sealed under K_VM */
 };
 
 struct disk_in_guest {

@@ -86,7 +86,7 @@ recovery_follow() {
     [[ $output == *"its node was revoked"* ]]
     eventually 30 -- next_of vms-unconfirmed customer
     run -0 follow "$(next_of vms-unconfirmed customer)" 1 '' customer
-    [[ $output == *web*running*"its node was revoked"* ]]
+    [[ $output == *web*unconfirmed*"its node was revoked"* ]]
     eventually 30 -- next_of nodes-revoked perimeter_ctl
     run -3 follow "$(next_of nodes-revoked perimeter_ctl)" 1 s/NAME/n1/ perimeter_ctl
     [[ $output == *"node replace n1"* ]]
