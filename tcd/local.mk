@@ -180,6 +180,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/vm/firewall_records.c %D%/reconcile/vm/firewall_records.h \
 	%D%/reconcile/vm/owner_records.c %D%/reconcile/vm/owner_records.h \
 	%D%/reconcile/vm/grants.c %D%/reconcile/vm/grants.h \
+	%D%/reconcile/vm/shutdown_timer.c %D%/reconcile/vm/shutdown_timer.h \
 	%D%/reconcile/vm/guest_control.c %D%/reconcile/vm/guest_control.h
 tcd_libtcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(LIBUV_CFLAGS) $(SSL_CFLAGS)
 

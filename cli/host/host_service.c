@@ -6,6 +6,7 @@
  */
 #include "cli/host/host_commands.h"
 #include "cli/host/update_marks.h"
+#include "cli/node/node.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
@@ -184,6 +185,7 @@ enum exit_code host_service_run(struct cli *cli)
     struct update_job job = {.cli = cli, .name = argument_at(cli, 0)};
     enum exit_code exit_code;
 
+    CLI_TRY(node_shutdown_options_check(cli));
     CLI_TRY(update_connect(cli, &session, &bundle));
     if (!manifest_node_by_name(bundle->manifest, job.name) &&
         !manifest_member_by_name(bundle->manifest, job.name)) {

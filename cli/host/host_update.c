@@ -1,6 +1,7 @@
 /* `tccpctl host update`: checks all hosts first, and then updates one at a time. */
 #include "cli/host/host_commands.h"
 #include "cli/host/update_marks.h"
+#include "cli/node/node.h"
 
 #include "lib/appliance/init_link.h"
 
@@ -199,6 +200,7 @@ static enum exit_code plan_run(struct update_plan *plan)
     if (!option_is_set(cli, "timeout")) {
         cli->client.timeout_s = STEP_TIMEOUT_S;
     }
+    CLI_TRY(node_shutdown_options_check(cli));
     CLI_TRY(update_connect(cli, &plan->session, &plan->bundle));
     for (size_t i = 0; option_value_at(cli, "image", i); i++) {
         CLI_TRY(image_add(plan, option_value_at(cli, "image", i)));

@@ -334,6 +334,9 @@ static enum exit_code cordon(const struct cli *cli, bool cordoned)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
     CLI_TRY(cli_session_open(cli, false, &session));
+    if (!cordoned && !option_is_set(cli, "keep-shutdowns")) {
+        CLI_TRY(node_shutdowns_cancel(cli, session, argument_at(cli, 0)));
+    }
     CLI_TRY(node_set_cordoned(session, argument_at(cli, 0), cordoned, &response));
     return done_show(cli, response->done);
 }
@@ -375,6 +378,11 @@ OPTIONS(node_get_options) = {
      "fetch fresh evidence from the node, and save it in this new directory"},
     OPTIONS_END,
 };
+OPTIONS(node_uncordon_options) = {
+    {"keep-shutdowns", 0, NULL, "do not cancel the announced shutdowns of its VMs"},
+    OPTIONS_END,
+};
+OPTIONS(node_drain_options) = {SHUTDOWN_OPTIONS, OPTIONS_END};
 OPTIONS(node_revoke_options) = {
     {"reason", 0, "TEXT", "the reason to record"},
     {"dry-run", 0, NULL, "show the effect, and change nothing"},
@@ -409,18 +417,28 @@ const struct cli_command node_commands[] = {
     {"node", "cordon", "NAME", 1, 1, "stop placing VMs on a node",
      "The VMs that are already on the node keep running. Use `node drain` to move them.", NULL,
      node_cordon},
-    {"node", "uncordon", "NAME", 1, 1, "allow placing VMs on a node again", NULL, NULL,
-     node_uncordon},
+    {"node", "uncordon", "NAME", 1, 1, "allow placing VMs on a node again",
+     "The VMs that a drain has suspended or shut down start again. Announced shutdowns that have "
+     "not begun are cancelled.",
+     node_uncordon_options, node_uncordon},
     {"node", "drain", "NAME", 1, 1, "move all VMs off a node for maintenance",
      "The command cordons the node and migrates its VMs, a few at a time, until the node "
      "reports that it has none. If you run it again, it resumes where it stopped. After the "
      "maintenance, run `node uncordon`.\n"
      "A VM that cannot be moved is suspended to disk if its policy has may-suspend, and resumes "
      "after `node uncordon`.\n"
-     "If other VMs cannot be moved, the command names them and exits with status 1. It exits "
+     "For the other VMs, --shutdown-at announces a shutdown to their owners. TIME is in UTC, or is "
+     "a delay such as 3d. At that time, the coordinator shuts each VM down if its node is "
+     "cordoned, "
+     "and starts it again after `node uncordon`. Until then, the exit status is 2. This never "
+     "applies to an ephemeral VM, or to one that could not start again. An announcement expires a "
+     "day after its time. To change it, cancel it with `node uncordon` first.\n"
+     "If VMs are still left, the command names them and exits with status 1. It exits "
      "with status 6 after --timeout (default: one hour after the last progress in copying a "
-     "local disk).",
-     NULL, node_drain},
+     "local disk).\n"
+     "Example:\n"
+     "  tccpctl node drain n1 --shutdown-at 2030-01-31T22:00:00Z",
+     node_drain_options, node_drain},
     {"node", "revoke", "NAME", 1, 1, "remove a node from the perimeter immediately",
      "The node receives no more keys, and its VMs are paused, moved or stopped according to "
      "their policies. Nothing is erased.\n"

@@ -13,6 +13,17 @@ enum exit_code node_ask(const struct cli *cli, Tccp__AdminResponse **ret_respons
 enum exit_code node_set_cordoned(struct client_session *session, const char *node, bool cordoned,
                                  Tccp__AdminResponse **ret_response);
 
+/* The options of the commands that drain a node, and their check. */
+#define SHUTDOWN_OPTIONS                                                                           \
+    {"shutdown-at", 0, "TIME", "announce when VMs that cannot move are shut down"},                \
+    {                                                                                              \
+        "grace", 0, "DURATION", "how long their guests then have to shut down (default: 5m)"       \
+    }
+enum exit_code node_shutdown_options_check(const struct cli *cli);
+/* Cancels the announced shutdowns of the node's VMs that have not begun. */
+enum exit_code node_shutdowns_cancel(const struct cli *cli, struct client_session *session,
+                                     const char *node);
+
 /* Moves all running VMs away from a cordoned node, or reports those that cannot move. With
  * --skip-blocked, that report is only a warning, and *is_skipped is set. It is still a failure. */
 enum exit_code node_empty(const struct cli *cli, struct client_session *session, const char *node,

@@ -11,6 +11,7 @@
 #include "cli/node/node_commands.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/time_text.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/session/progress.h"
 #include "lib/client/vm/migration_text.h"
@@ -28,6 +29,8 @@ enum {
     PAUSE_MS = 300,
     TIMEOUT_S = 60 * 60, /* without --timeout, after the last progress of a disk */
     NAMES_SIZE = 512,
+    NOTICE_MAX_S = 90 * 86400,
+    GRACE_DEFAULT_S = 300,
 };
 
 struct drain {
@@ -47,6 +50,11 @@ struct drain {
 void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node)
 {
     vm->copied_size = vm->copy_size = 0;
+    if (status && (vm_shutdown_has_begun(status) ||
+                   wire_shutdown_of(status->shutdown) == WIRE_SHUTDOWN_DUE)) {
+        vm->state = vm_has_ended(status) ? DRAIN_SHUT_DOWN : DRAIN_STOPS;
+        return;
+    }
     if (!status || vm_has_ended(status)) {
         vm->state = status && vm_is_saved(status) ? DRAIN_SUSPENDED : DRAIN_ENDED;
         return;
@@ -55,6 +63,8 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
         vm->state = DRAIN_MOVED;
         return;
     }
+    vm->shutdown_at_s = status->shutdown_at_s;
+    vm->is_deferred = wire_shutdown_of(status->shutdown) == WIRE_SHUTDOWN_DEFERRED;
     vm->copied_size = status->copied_size;
     vm->copy_size = status->copy_size;
     if (migration_progress_of(status)) {
@@ -144,6 +154,98 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
     return vm->state == DRAIN_LEFT && vm->may_suspend ? vm_ask_to_suspend(drain, vm) : EXIT_DONE;
 }
 
+/* --- announced shutdowns --- */
+
+/* The notice is 0 without --shutdown-at, and if its time has passed. A command that has made an
+ * announcement is repeated after that time, so that is no error. */
+static enum exit_code announcement_read(const struct cli *cli, Tccp__VmShutdownAnnounce *message)
+{
+    const char *text = option_value(cli, "shutdown-at");
+    const uint64_t start_s = now_s();
+    uint64_t grace_s = GRACE_DEFAULT_S, at_s;
+
+    if (!text) {
+        return option_is_set(cli, "grace") ? report_usage(cli, "--grace needs --shutdown-at")
+                                           : EXIT_DONE;
+    }
+    if (time_parse(view_string(text), &at_s) == STATUS_OK) {
+        message->notice_s = at_s > start_s ? at_s - start_s : 0;
+    } else if (duration_parse(view_string(text), &message->notice_s) != STATUS_OK ||
+               message->notice_s == 0) {
+        return report_usage(cli, "--shutdown-at needs a time in UTC such as 2030-01-31T22:00:00Z, "
+                                 "or a delay such as 3d");
+    }
+    if (message->notice_s > NOTICE_MAX_S) {
+        return report_usage(cli, "--shutdown-at has to be within 90 days");
+    }
+    CLI_TRY(option_duration(cli, "grace", VM_GRACE_MAX_S, &grace_s));
+    message->grace_ms = 1000 * grace_s;
+    return EXIT_DONE;
+}
+
+enum exit_code node_shutdown_options_check(const struct cli *cli)
+{
+    Tccp__VmShutdownAnnounce message = TCCP__VM_SHUTDOWN_ANNOUNCE__INIT;
+
+    return announcement_read(cli, &message);
+}
+
+/* An earlier announcement stays as it is, so that repeating the command does not postpone it. */
+static enum exit_code vm_announce(struct drain *drain, struct drain_vm *vm)
+{
+    Tccp__VmShutdownAnnounce message = TCCP__VM_SHUTDOWN_ANNOUNCE__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const char *obstacle = "the time of --shutdown-at has passed";
+
+    vm->was_announced = true;
+    CLI_TRY(announcement_read(drain->cli, &message));
+    if (message.notice_s > 0) {
+        const struct refusal *refusal;
+        enum exit_code exit_code;
+
+        message.vm = protobuf_data(digest_view(&vm->subject.vm));
+        exit_code = session_try(drain->session, SESSION_CHANGE, "announce a shutdown",
+                                ADMIN_REQUEST(vm_shutdown_announce, &message), &response);
+        if (session_refusal(drain->session) == REFUSAL_NONE) {
+            return exit_code;
+        }
+        refusal = session_refusal_said(drain->session);
+        obstacle = *refusal->detail ? refusal->detail : refusal_sentence(refusal->code);
+    }
+    client_warn(&drain->cli->client, "shutdown-refused", "no shutdown is announced for %s: %s",
+                vm->subject.name, obstacle);
+    return EXIT_DONE;
+}
+
+enum exit_code node_shutdowns_cancel(const struct cli *cli, struct client_session *session,
+                                     const char *node)
+{
+    OWN(admin_response) Tccp__AdminResponse *listed = NULL;
+
+    CLI_TRY(vms_ask(session, &listed));
+    for (size_t i = 0; i < listed->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = listed->vms->vms[i];
+        Tccp__VmShutdownAnnounce message = TCCP__VM_SHUTDOWN_ANNOUNCE__INIT;
+        OWN(admin_response) Tccp__AdminResponse *response = NULL;
+        enum exit_code exit_code;
+
+        if (strcmp(vm->node, node) != 0 || !*vm->shutdown || vm_shutdown_has_begun(vm)) {
+            continue;
+        }
+        message.vm = vm->vm;
+        exit_code = session_try(session, SESSION_CHANGE, "cancel a shutdown",
+                                ADMIN_REQUEST(vm_shutdown_announce, &message), &response);
+        if (exit_code == EXIT_DONE) {
+            note(cli, "the announced shutdown of %s is cancelled", vm->name);
+        } else if (session_refusal(session) == REFUSAL_NONE) {
+            return exit_code;
+        } else if (session_refusal(session) != REFUSAL_WRONG_STATE) {
+            return report_refusal(cli, "cancel a shutdown", session_refusal_said(session));
+        }
+    }
+    return EXIT_DONE;
+}
+
 /* --- all of them --- */
 
 static size_t count_of(const struct drain *drain, enum drain_state state)
@@ -156,6 +258,18 @@ static size_t count_of(const struct drain *drain, enum drain_state state)
     return count;
 }
 
+static struct phrase reason_of(const struct drain_vm *vm)
+{
+    if (vm->state == DRAIN_STOPS) {
+        return phrase_of("it is being shut down");
+    }
+    if (vm->state != DRAIN_LEFT || vm->shutdown_at_s == 0) {
+        return phrase_of("%s", vm->reason);
+    }
+    return phrase_of("its shutdown is announced for %s%s", time_show(vm->shutdown_at_s).text,
+                     vm->is_deferred ? ", but it could not start again at present" : "");
+}
+
 /* "web (why), db" of those that are still there. */
 static void names_of(const struct drain *drain, size_t size, char *ret_names)
 {
@@ -164,13 +278,33 @@ static void names_of(const struct drain *drain, size_t size, char *ret_names)
     *ret_names = '\0';
     for (size_t i = 0; i < drain->count && used < size; i++) {
         const struct drain_vm *vm = &drain->vms[i];
+        const struct phrase reason = reason_of(vm);
 
-        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED && vm->state != DRAIN_SUSPENDED) {
+        if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED && vm->state != DRAIN_SUSPENDED &&
+            vm->state != DRAIN_SHUT_DOWN) {
             used += (size_t)snprintf(ret_names + used, size - used, "%s%s%s%s%s", used ? ", " : "",
-                                     vm->subject.name, *vm->reason ? " (" : "", vm->reason,
-                                     *vm->reason ? ")" : "");
+                                     vm->subject.name, *reason.text ? " (" : "", reason.text,
+                                     *reason.text ? ")" : "");
         }
     }
+}
+
+/* The last announced time if only such shutdowns are still to come, and otherwise 0. */
+static uint64_t empty_at_s(const struct drain *drain)
+{
+    uint64_t last_s = 0;
+
+    for (size_t i = 0; i < drain->count; i++) {
+        const struct drain_vm *vm = &drain->vms[i];
+
+        if (vm->state == DRAIN_LEFT && (vm->shutdown_at_s == 0 || vm->is_deferred)) {
+            return 0;
+        }
+        if (vm->state == DRAIN_LEFT && vm->shutdown_at_s > last_s) {
+            last_s = vm->shutdown_at_s;
+        }
+    }
+    return last_s;
 }
 
 static const Tccp__VmStatus *status_of(const Tccp__VmsReply *vms, const struct digest *id)
@@ -188,7 +322,7 @@ static enum exit_code vm_add(struct drain *drain, const Tccp__VmStatus *status)
     struct drain_vm vm = {.state = DRAIN_WAITS}, *vms;
 
     drain_vm_look(&vm, status, drain->node);
-    if (vm.state != DRAIN_WAITS && vm.state != DRAIN_MOVES) {
+    if (vm.state != DRAIN_WAITS && vm.state != DRAIN_MOVES && vm.state != DRAIN_STOPS) {
         return EXIT_DONE;
     }
     if (digest_of_view(protobuf_view(status->vm), &vm.subject.vm) != STATUS_OK) {
@@ -285,13 +419,31 @@ static enum exit_code move_some(struct drain *drain)
     return EXIT_DONE;
 }
 
+static enum exit_code announce_some(struct drain *drain, bool *ret_has_asked)
+{
+    *ret_has_asked = false;
+    for (size_t i = 0; option_is_set(drain->cli, "shutdown-at") && i < drain->count; i++) {
+        struct drain_vm *vm = &drain->vms[i];
+
+        if (vm->state == DRAIN_LEFT && vm->shutdown_at_s == 0 && !vm->was_announced) {
+            CLI_TRY(vm_announce(drain, vm));
+            *ret_has_asked = true;
+        }
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code drain_run(struct drain *drain)
 {
     for (bool is_first = true;; is_first = false) {
+        bool has_asked;
+
         CLI_TRY(look(drain));
         tell(drain, is_first);
         CLI_TRY(move_some(drain));
-        if (count_of(drain, DRAIN_WAITS) == 0 && count_of(drain, DRAIN_MOVES) == 0 &&
+        CLI_TRY(announce_some(drain, &has_asked));
+        if (!has_asked && count_of(drain, DRAIN_WAITS) == 0 && count_of(drain, DRAIN_MOVES) == 0 &&
+            count_of(drain, DRAIN_STOPS) == 0 &&
             (drain->held == 0 || count_of(drain, DRAIN_LEFT) > 0)) {
             return EXIT_DONE;
         }
@@ -304,8 +456,13 @@ static enum exit_code drain_run(struct drain *drain)
 static enum exit_code drain_show(const struct drain *drain)
 {
     static const struct column columns[] = {
-        {"NODE", "node", 0},   {"VMS", "vms", 0},   {"MOVED", "moved", 0},
-        {"ENDED", "ended", 0}, {"LEFT", "left", 0}, {"SUSPENDED", "suspended", 0},
+        {"NODE", "node", 0},
+        {"VMS", "vms", 0},
+        {"MOVED", "moved", 0},
+        {"ENDED", "ended", 0},
+        {"LEFT", "left", 0},
+        {"SUSPENDED", "suspended", 0},
+        {"SHUT DOWN", "shut_down", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
@@ -322,6 +479,8 @@ static enum exit_code drain_show(const struct drain *drain)
     }
     value_set(object, "left", left);
     value_set_number(object, "suspended", count_of(drain, DRAIN_SUSPENDED));
+    value_set_number(object, "shut_down", count_of(drain, DRAIN_SHUT_DOWN));
+    value_set_time(object, "empty_at", empty_at_s(drain));
     return output_object(drain->cli, object, columns);
 }
 
@@ -373,7 +532,12 @@ static enum exit_code drain_answer(const struct drain *drain)
              "%s`",
              count_of(drain, DRAIN_SUSPENDED), drain->node);
     }
-    if (drain->resting > count_of(drain, DRAIN_SUSPENDED)) {
+    if (count_of(drain, DRAIN_SHUT_DOWN) > 0) {
+        note(drain->cli,
+             "VMs were shut down (%zu); they start again after `tccpctl node uncordon %s`",
+             count_of(drain, DRAIN_SHUT_DOWN), drain->node);
+    }
+    if (drain->resting > count_of(drain, DRAIN_SUSPENDED) + count_of(drain, DRAIN_SHUT_DOWN)) {
         note(drain->cli,
              "VMs that do not run were not moved (%" PRIu64 "); their local disks stay on %s",
              drain->resting, drain->node);
@@ -383,8 +547,17 @@ static enum exit_code drain_answer(const struct drain *drain)
         return exit_code;
     }
     names_of(drain, sizeof names, names);
+    if (empty_at_s(drain) != 0) {
+        return report(drain->cli, EXIT_NOT_READY,
+                      phrase_of("repeat the command after %s; `tccpctl node uncordon %s` cancels "
+                                "the shutdowns",
+                                time_show(empty_at_s(drain)).text, drain->node)
+                          .text,
+                      "%s is not empty yet: %s", drain->node, names);
+    }
     (void)snprintf(hint, sizeof hint,
                    "remove the cause if you can, such as storage that is down. Otherwise "
+                   "announce a shutdown of persistent VMs with --shutdown-at, "
                    "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
                    "persistent disk survives; then run `tccpctl node drain %s` again. `tccpctl "
                    "node uncordon %s` lets it take VMs again%s",
@@ -413,6 +586,7 @@ enum exit_code node_empty(const struct cli *cli, struct client_session *session,
     struct drain drain = {.cli = cli, .session = session, .node = node};
     const enum exit_code exit_code = drain_wait(&drain);
     const bool is_blocked = exit_code == EXIT_DONE && count_of(&drain, DRAIN_LEFT) > 0;
+    const uint64_t at_s = empty_at_s(&drain);
     char names[NAMES_SIZE];
 
     names_of(&drain, sizeof names, names);
@@ -426,8 +600,17 @@ enum exit_code node_empty(const struct cli *cli, struct client_session *session,
                     node, names);
         return EXIT_FAILED;
     }
+    if (at_s != 0) {
+        return report(cli, EXIT_NOT_READY,
+                      phrase_of("repeat the command within a day after %s; `tccpctl node uncordon "
+                                "%s` cancels the shutdowns",
+                                time_show(at_s).text, node)
+                          .text,
+                      "%s has VMs that cannot move: %s", node, names);
+    }
     return report(cli, EXIT_FAILED,
-                  "ask their owners to stop them, or run `tccpctl vm stop NAME`, which only a "
+                  "announce a shutdown of persistent VMs with --shutdown-at, ask their owners to "
+                  "stop them, or run `tccpctl vm stop NAME`, which only a "
                   "persistent disk survives; then repeat the command",
                   "%s has VMs that cannot move: %s", node, names);
 }
@@ -442,6 +625,7 @@ enum exit_code node_drain(struct cli *cli)
     if (!option_is_set(cli, "timeout")) {
         cli->client.timeout_s = TIMEOUT_S;
     }
+    CLI_TRY(node_shutdown_options_check(cli));
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(node_set_cordoned(session, drain.node, true, &cordoned));
     drain.session = session;

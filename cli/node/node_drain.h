@@ -9,6 +9,8 @@ enum drain_state {
     DRAIN_MOVES,
     DRAIN_MOVED,
     DRAIN_SUSPENDED, /* it may not migrate, and resumes when the node takes VMs again */
+    DRAIN_STOPS,     /* Its announced shutdown is due or under way. */
+    DRAIN_SHUT_DOWN, /* It starts again when the node takes VMs again. */
     DRAIN_ENDED,     /* stopped, lost or deleted meanwhile */
     DRAIN_LEFT,      /* it cannot be moved: `reason` */
 };
@@ -24,7 +26,10 @@ struct drain_vm {
     uint64_t copied_size,
         copy_size; /* bytes of its disk that moves, or of a snapshot before that */
     char reason[256];
-    bool is_forbidden; /* to migrate, by its policy */
+    bool is_forbidden;      /* to migrate, by its policy */
+    uint64_t shutdown_at_s; /* 0: none is announced */
+    bool is_deferred;       /* That time has come, but it could not start again. */
+    bool was_announced;     /* The drain has asked for that, whatever the answer. */
 };
 
 /* So many migrations of one VM fail before it is left where it is. */

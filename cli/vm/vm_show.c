@@ -45,6 +45,7 @@ static const struct column columns[] = {
     {"SINCE", "changed_at", COLUMN_WIDE},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", COLUMN_ALONE},
+    {"SHUTDOWN", "shutdown_at", COLUMN_ALONE},
     {"RECOVERY", "recovery", COLUMN_ALONE},
     {"RESTORE", "restore", COLUMN_ALONE},
     {"RESCUE IMAGE", "rescue_image", COLUMN_ALONE},
@@ -81,6 +82,7 @@ static const struct column summary_columns[] = {
     {"SINCE", "changed_at", 0},
     {"DETAIL", "detail", 0},
     {"NEXT", "next", 0},
+    {"SHUTDOWN", "shutdown_at", 0},
     {"RECOVERY", "recovery", 0},
     {"RESTORE", "restore", 0},
     {"RESCUE IMAGE", "rescue_image", 0},
@@ -157,6 +159,8 @@ static const struct answer_rule vm_rules[] = {
     {"needs_consent", .show = SHOW_IF_SET},
     {"backed_up_at_s", .show = SHOW_IF_SET},
     {"backup_overdue", .show = SHOW_IF_SET},
+    {"shutdown", .show = SHOW_IF_SET},
+    {"shutdown_at_s", .show = SHOW_IF_SET},
     {"rekey_phase", .show = SHOW_IF_SET},
     {"rekey_peer", .show = SHOW_IF_SET},
     {"rekey_was_running", .show = SHOW_NEVER},
@@ -309,6 +313,13 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
         remark_prepend(object, "backup overdue");
     } else if (*vm->backup_problem) {
         remark_prepend(object, "backups need attention");
+    }
+    if (vm_shutdown_has_begun(vm)) {
+        remark_prepend(object, "starts again after the maintenance of its host");
+    } else if (*vm->shutdown) {
+        remark_prepend(
+            object,
+            phrase_of("shutdown for maintenance at %s", time_show(vm->shutdown_at_s).text).text);
     }
     if (vm->rekey_phase != 0) {
         remark_prepend(object, "rekey unfinished");

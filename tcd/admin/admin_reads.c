@@ -96,6 +96,7 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
     reply->vms_backup_overdue += vm_backups_are_overdue(vm, now);
     reply->vms_backup_blocked += backup_problem_blocks(problem);
     reply->vms_backup_failed += problem == BACKUP_FAILED;
+    reply->vms_shutdown_announced += vm->shutdown.at.steady_s != 0;
     admin_disk_count(survey, vm, reply);
     admin_health_count(vm, reply);
 }

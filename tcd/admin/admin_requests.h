@@ -76,6 +76,7 @@ enum admin_when {
     X(VM_START, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_start)                                      \
     X(VM_REBOOT, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_reboot)                                    \
     X(VM_SUSPEND, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_suspend)                                  \
+    X(VM_SHUTDOWN_ANNOUNCE, OPERATOR, AT_ONCE, admin_vm_shutdown_announce)                         \
     /* Who reaches a guest is its owners' business alone. */                                       \
     X(VM_ALLOW, CUSTOMER, AT_ONCE, admin_vm_allow)                                                 \
     /* An operator who could accept a disk, or restore one, could turn it back. */                 \

@@ -18,6 +18,7 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/rollback_marks.h"
+#include "tcd/core/vm/shutdowns.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vm_observed.h"
 #include "tcd/nodes/node_server.h"
@@ -83,6 +84,9 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     vm_options_to_status(guest_traits_options(&guest->traits), item);
     item->allow = guest->allow;
     item->signed_labels = protobuf_data(bytes_view(&vm->labels));
+    item->shutdown = protobuf_string(
+        shutdown_phase_name(shutdown_phase_of(admin_registry(session->admin), vm, now.steady_s)));
+    item->shutdown_at_s = *item->shutdown ? shutdown_date_s(vm, now) : 0;
     item->rekey_phase = vm->rekey.phase;
     item->rekey_peer = message_optional_digest(&vm->rekey.peer);
     item->rekey_was_running = vm->rekey.was_running;

@@ -198,6 +198,28 @@ void admin_vm_suspend(struct admin_call *call)
     }
 }
 
+void admin_vm_shutdown_announce(struct admin_call *call)
+{
+    const Tccp__VmShutdownAnnounce *request = call->request->vm_shutdown_announce;
+    const struct vm *vm = admin_has_level(call, LEVEL_SHUTDOWNS, "announced shutdowns")
+                              ? admin_find_vm(call, request->vm)
+                              : NULL;
+    struct command command = {.kind = COMMAND_SHUTDOWN_ANNOUNCED,
+                              .vm = {.notice_s = request->notice_s, .grace_ms = request->grace_ms}};
+
+    if (!vm) {
+        return;
+    }
+    if (request->notice_s == 0) {
+        admin_change_vm(call, vm, &(struct command){.kind = COMMAND_SHUTDOWN_CANCELLED});
+    } else if (request->notice_s > CORE_NOTICE_MAX_S || request->grace_ms == 0) {
+        admin_refuse_with(call, REFUSAL_MALFORMED,
+                          "a shutdown needs a grace period, and a time within 90 days");
+    } else if (grace_is_possible(call, request->grace_ms)) {
+        admin_change_vm(call, vm, &command);
+    }
+}
+
 void admin_vm_allow(struct admin_call *call)
 {
     const Tccp__VmAllow *request = call->request->vm_allow;

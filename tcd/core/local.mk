@@ -38,6 +38,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/vm/rekeys.c %D%/vm/rekeys.h \
 	%D%/vm/rescue_run.c %D%/vm/rescue_run.h \
 	%D%/vm/rollback_marks.c %D%/vm/rollback_marks.h \
+	%D%/vm/shutdowns.c %D%/vm/shutdowns.h \
 	%D%/vm/spread.c %D%/vm/spread.h \
 	%D%/vm/suspension.c %D%/vm/suspension.h \
 	%D%/health/health.c %D%/health/health.h \

@@ -523,6 +523,13 @@ struct vm_rekey {
     bool was_running;   /* The old VM ran when its rekey began. */
 };
 
+/* See shutdowns.h. It is all zeroes unless a shutdown is announced. */
+struct vm_shutdown {
+    struct moment at;
+    uint64_t grace_ms;
+    bool has_begun; /* The VM is stopping or stopped, and is to be started again. */
+};
+
 /* The VM's last restore of a backup into its own disks (in_place.h). */
 struct in_place_restore {
     uint64_t number; /* This counts the restores. */
@@ -602,6 +609,7 @@ struct vm {
     struct in_place_restore in_place;
     struct vm_health health;
     struct vm_suspension suspension;
+    struct vm_shutdown shutdown;
     struct bytes rescue; /* an owner's request for this run; see rescue_run.h */
     struct digest rescue_image;
     struct vm_recall recall;

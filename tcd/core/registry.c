@@ -43,6 +43,7 @@
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/rekeys.h"
+#include "tcd/core/vm/shutdowns.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
@@ -341,6 +342,9 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_SUSPEND_REQUESTED] = suspension_request,
     [COMMAND_VM_SUSPEND_FAILED] = suspension_fail,
     [COMMAND_VM_MEMORY_FOUND] = suspension_find,
+    [COMMAND_SHUTDOWN_ANNOUNCED] = shutdown_announce,
+    [COMMAND_SHUTDOWN_CANCELLED] = shutdown_cancel,
+    [COMMAND_SHUTDOWN_BEGUN] = shutdown_begin,
     [COMMAND_VM_CPU_REPORTED] = vm_cpu_report,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_LABELED] = labels_change,

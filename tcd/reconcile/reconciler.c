@@ -35,6 +35,7 @@
 #include "tcd/reconcile/node_messages.h"
 #include "tcd/reconcile/vm/grants.h"
 #include "tcd/reconcile/vm/guest_control.h"
+#include "tcd/reconcile/vm/shutdown_timer.h"
 
 #include <stdlib.h>
 
@@ -196,6 +197,7 @@ static uint64_t reconcile_vm(struct reconciler *reconciler, const struct vm *vm)
     due_ms = health_checks_reconcile(reconciler->health, vm);
     due_ms = min_u64(due_ms, backup_jobs_reconcile(reconciler->backups, vm));
     due_ms = min_u64(due_ms, backup_jobs_expire_replaced(reconciler->backups, vm));
+    due_ms = min_u64(due_ms, shutdown_timer_reconcile(reconciler->context, vm));
     is_busy |= vm_search_reconcile(reconciler->search, vm);
     found_labels_reconcile(reconciler->labels, vm);
     for (unsigned i = 0; i < vm->disk_count; i++) {

@@ -285,6 +285,9 @@ static void follow(struct world *world, const struct command *command,
     case COMMAND_SNAPSHOTS_EXPIRED:
     case COMMAND_VM_BACKUPS_REVIEWED:
     case COMMAND_VM_REKEYED:
+    case COMMAND_SHUTDOWN_ANNOUNCED:
+    case COMMAND_SHUTDOWN_CANCELLED:
+    case COMMAND_SHUTDOWN_BEGUN:
     case COMMAND_VM_RESIZED:
     case COMMAND_COPY_DESTROYED:
     case COMMAND_DISKS_OPENED:

@@ -65,6 +65,17 @@ enum wire_suspension wire_suspension_of(const char *name)
     return wire_name_index(names, ARRAY_SIZE(names), name);
 }
 
+enum wire_shutdown wire_shutdown_of(const char *name)
+{
+    static const char *const names[] = {
+        [WIRE_SHUTDOWN_DUE] = "due",
+        [WIRE_SHUTDOWN_DEFERRED] = "deferred",
+        [WIRE_SHUTDOWN_BEGUN] = "begun",
+    };
+
+    return wire_name_index(names, ARRAY_SIZE(names), name);
+}
+
 enum wire_snapshot_state wire_snapshot_state_of(const char *name)
 {
     static const char *const names[] = {

@@ -45,6 +45,15 @@ enum wire_suspension {
 };
 enum wire_suspension wire_suspension_of(const char *name);
 
+/* VmStatus.shutdown. */
+enum wire_shutdown {
+    WIRE_SHUTDOWN_OTHER,
+    WIRE_SHUTDOWN_DUE,
+    WIRE_SHUTDOWN_DEFERRED,
+    WIRE_SHUTDOWN_BEGUN,
+};
+enum wire_shutdown wire_shutdown_of(const char *name);
+
 /* VmStatus.disk_condition and LastingDisk.condition. */
 enum wire_disk_condition {
     WIRE_DISK_OTHER,

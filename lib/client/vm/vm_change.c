@@ -23,7 +23,7 @@ struct named_vm {
 /* Stopping a lost VM with a persistent disk does change something: it no longer restarts. */
 static bool is_stopped(const Tccp__VmStatus *vm, UNUSED const void *argument)
 {
-    return vm && !vm_is_saved(vm) &&
+    return vm && !vm_is_saved(vm) && !vm_shutdown_has_begun(vm) &&
            (vm_is_in(vm, WIRE_VM_STOPPED) || (vm_is_in(vm, WIRE_VM_LOST) && !vm->disk_lasts));
 }
 

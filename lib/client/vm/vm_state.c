@@ -5,6 +5,11 @@ bool vm_is_saved(const Tccp__VmStatus *vm)
     return wire_suspension_of(vm->suspension) == WIRE_SUSPENSION_SAVED;
 }
 
+bool vm_shutdown_has_begun(const Tccp__VmStatus *vm)
+{
+    return wire_shutdown_of(vm->shutdown) == WIRE_SHUTDOWN_BEGUN;
+}
+
 bool vm_is_being_saved(const Tccp__VmStatus *vm)
 {
     return wire_suspension_of(vm->suspension) == WIRE_SUSPENSION_SAVING;

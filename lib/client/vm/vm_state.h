@@ -19,6 +19,8 @@ static inline bool vm_has_ended(const Tccp__VmStatus *vm)
 /* Whether it is suspended to disk. The coordinator lists such a VM as stopped. */
 bool vm_is_saved(const Tccp__VmStatus *vm);
 bool vm_is_being_saved(const Tccp__VmStatus *vm);
+/* It is stopping or stopped for the maintenance of its host, and starts again by itself. */
+bool vm_shutdown_has_begun(const Tccp__VmStatus *vm);
 /* Its state as people see it, which may also be "suspending" or "suspended". */
 const char *vm_state_word(const Tccp__VmStatus *vm);
 

@@ -556,6 +556,12 @@ static void look_at_disks(const struct finder *finder)
              "node revoke NAME` one that is gone for good",
              "removed disks cannot be erased yet (%u)", status->second_disks_not_erased);
     }
+    if (status->vms_shutdown_announced) {
+        tell(finder, PROBLEM_VMS_SHUTDOWN_ANNOUNCED, "",
+             "`tccpctl vm list` shows the times; the VMs start again when an operator has "
+             "uncordoned their nodes",
+             "VMs have an announced shutdown for maintenance (%u)", status->vms_shutdown_announced);
+    }
     if (status->vms_backup_blocked) {
         tell(finder, PROBLEM_VMS_BACKUP_BLOCKED, "", BACKUP_REMEDY,
              "the backups of VMs have stopped until somebody acts (%u)",

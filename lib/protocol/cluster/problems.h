@@ -89,6 +89,7 @@ const char *severity_name(enum severity severity);
     X(VMS_NETWORK_PROBLEM, "vms-network-problem", TICKET)                                          \
     X(VMS_NOT_ERASED, "vms-not-erased", TICKET)                                                    \
     X(VMS_PANICKED, "vms-panicked", NONE)                                                          \
+    X(VMS_SHUTDOWN_ANNOUNCED, "vms-shutdown-announced", NONE)                                      \
     X(VMS_SOUGHT, "vms-sought", TICKET)                                                            \
     X(VMS_UNCONFIRMED, "vms-unconfirmed", TICKET)                                                  \
     X(VMS_UNHEALTHY, "vms-unhealthy", NONE)                                                        \

@@ -89,6 +89,9 @@
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_SUSPEND_REQUESTED, "vm-suspend-requested", RESTS_GENERATION, BY_USER)                     \
     X(VM_SUSPEND_FAILED, "vm-suspend-failed", RESTS_REGISTRATION | RESTS_GENERATION, 0)            \
+    X(SHUTDOWN_ANNOUNCED, "shutdown-announced", RESTS_GENERATION, BY_OPERATOR)                     \
+    X(SHUTDOWN_CANCELLED, "shutdown-cancelled", RESTS_GENERATION, BY_OPERATOR)                     \
+    X(SHUTDOWN_BEGUN, "shutdown-begun", RESTS_GENERATION, 0)                                       \
     X(VM_CPU_REPORTED, "vm-cpu-reported", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(VM_MEMORY_FOUND, "vm-memory-found", RESTS_REGISTRATION | RESTS_GENERATION, 0)                \
     X(COPY_DESTROYED, "copy-destroyed", RESTS_REGISTRATION | RESTS_GENERATION, 0)                  \
@@ -673,6 +676,7 @@ struct command {
             struct recalled_run run;         /* VM_RUN_RECALLED */
             uint64_t saved_generation;       /* VM_STOPPED, VM_MEMORY_FOUND */
             bool resumes_by_itself;          /* VM_SUSPEND_REQUESTED */
+            uint64_t notice_s;               /* SHUTDOWN_ANNOUNCED, with grace_ms */
             struct view cpu;                 /* VM_CPU_REPORTED */
             struct view last_words;          /* VM_STOPPED */
             struct firewall_text allow;      /* VM_ALLOWED */

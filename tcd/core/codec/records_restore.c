@@ -324,7 +324,7 @@ static bool vm_is_consistent(const struct registry *registry, const struct vm *v
 
     return vm->generation > 0 && vm->granted_generation <= vm->generation &&
            (owner->node == 0) == deleted && (!deleted || peer->node == 0) &&
-           (!deleted || digest_is_zero(&vm->cpu.id)) &&
+           (!deleted || (digest_is_zero(&vm->cpu.id) && vm->shutdown.at.steady_s == 0)) &&
            (!migrating || (peer->node != 0 && peer->node != owner->node)) &&
            (vm->migration != 0) == migrating && vm->migration < registry->next_migration &&
            vm->start_generation > 0 && vm->start_generation <= vm->generation &&

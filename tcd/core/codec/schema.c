@@ -106,6 +106,11 @@ static bool rekey_is_empty(const void *rekey)
     return ((const struct vm_rekey *)rekey)->phase == REKEY_NONE;
 }
 
+static bool shutdown_is_empty(const void *shutdown)
+{
+    return ((const struct vm_shutdown *)shutdown)->at.steady_s == 0;
+}
+
 static bool in_place_is_empty(const void *part)
 {
     return ((const struct in_place_restore *)part)->number == 0;
@@ -621,6 +626,14 @@ BODY(VM_STOPPED, vm_stopped,
 BODY(VM_SUSPEND_REQUESTED, vm_suspend_requested,
     DIGEST(vm, vm.vm),
     VALUE(resumes_by_itself, vm.resumes_by_itself));
+BODY(SHUTDOWN_ANNOUNCED, shutdown_announced,
+    DIGEST(vm, vm.vm),
+    VALUE_IN(notice_s, vm.notice_s, 1, CORE_NOTICE_MAX_S),
+    VALUE_IN(grace_ms, vm.grace_ms, 1, CORE_GRACE_MAX_MS));
+BODY(SHUTDOWN_CANCELLED, shutdown_cancelled,
+    DIGEST(vm, vm.vm));
+BODY(SHUTDOWN_BEGUN, shutdown_begun,
+    DIGEST(vm, vm.vm));
 BODY(VM_SUSPEND_FAILED, vm_suspend_failed,
     DIGEST(vm, vm.vm),
     TEXT(detail, vm.detail));
@@ -1213,6 +1226,12 @@ static LAYOUT(vm_rekey_record, struct vm_rekey,
     OPTIONAL_DIGEST(peer, peer),
     VALUE(was_running, was_running));
 
+static LAYOUT(shutdown_record, struct vm_shutdown,
+    VALUE(date_s, at.date_s),
+    VALUE_IN(steady_s, at.steady_s, 1, UINT64_MAX),
+    VALUE_IN(grace_ms, grace_ms, 1, CORE_GRACE_MAX_MS),
+    VALUE(has_begun, has_begun));
+
 static LAYOUT(vm_recall, struct vm_recall,
     VALUE(policy_decided, policy_decided),
     VALUE(hold_decided, hold_decided),
@@ -1301,6 +1320,7 @@ LAYOUT(vm_record, struct vm,
     BYTES(labels, labels, 0, CORE_LABELS_SIZE_MAX),
     VALUE(labels_number, labels_number),
     OPTIONAL_PART(rekey, rekey, vm_rekey_record, rekey_is_empty),
+    OPTIONAL_PART(shutdown, shutdown, shutdown_record, shutdown_is_empty),
     BYTES(origin, origin, 0, VM_ORIGIN_BOX_SIZE),
     OPTIONAL_PART(backups, backups, vm_backups_record, backups_are_empty),
     OPTIONAL_PART(in_place, in_place, in_place_record, in_place_is_empty),

@@ -9,6 +9,7 @@
 #include "tcd/core/vm/pending.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rollback_marks.h"
+#include "tcd/core/vm/shutdowns.h"
 #include "tcd/core/vm/suspension.h"
 
 #include <inttypes.h>
@@ -76,6 +77,9 @@ static struct disk_wait next_step(const struct registry *registry, const struct 
         return say("its last changes may be lost: an owner starts it with `vm start %s "
                    "--accept-rollback`",
                    vm->name.text);
+    }
+    if (shutdown_ends_by_itself(registry, vm)) {
+        return say("it starts again by itself");
     }
     if (suspension_ends_by_itself(vm)) {
         return say("it resumes by itself");

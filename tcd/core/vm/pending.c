@@ -10,6 +10,7 @@
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/rollback_marks.h"
+#include "tcd/core/vm/shutdowns.h"
 #include "tcd/core/vm/suspension.h"
 
 struct list {
@@ -187,7 +188,7 @@ bool pending_is_to_restart(const struct registry *registry, const struct vm *vm)
     if (rollback_needs_consent(registry, vm)) {
         return false;
     }
-    if (suspension_ends_by_itself(vm)) {
+    if (suspension_ends_by_itself(vm) || shutdown_ends_by_itself(registry, vm)) {
         return !(peer && peer->registration.live);
     }
     return vm->state == VM_LOST && vm->lost_with_node && vm->policy.may_restart &&

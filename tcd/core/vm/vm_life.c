@@ -31,6 +31,7 @@
 #include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/rollback_marks.h"
+#include "tcd/core/vm/shutdowns.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -188,7 +189,8 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     if (registry_level(registry) < 2) {
         return vm_check_placement(registry, node, &demand);
     }
-    if (digest_is_zero(&command->actor) && !vm->lost_with_node && !suspension_is_saved(vm)) {
+    if (digest_is_zero(&command->actor) && !vm->lost_with_node && !suspension_is_saved(vm) &&
+        !vm->shutdown.has_begun) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "it was not lost with its node");
     }
     /* One that is away destroys what it holds when it comes back and shows its inventory. */
@@ -199,7 +201,8 @@ static enum refusal_code check_restart(struct registry *registry, const struct v
     if (digest_is_zero(&command->actor) && !pending_is_to_restart(registry, vm)) {
         return state_refuse(registry, REFUSAL_WRONG_STATE, "its node may still have it");
     }
-    if (quota_check_start(registry, vm, &refusal) != STATUS_OK) {
+    /* It would still run but for the operator, so a quota must not keep it down. */
+    if (!vm->shutdown.has_begun && quota_check_start(registry, vm, &refusal) != STATUS_OK) {
         return state_refuse_as(registry, &refusal);
     }
     return vm_check_placement(registry, node, &demand);
@@ -322,6 +325,7 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
     }
     ownership_note_action(registry, vm, ACTION_STOP);
     suspension_discard(vm);
+    shutdown_stay_down(vm);
     /* A running copy that turns up later must not undo the stop. */
     if (vm->state == VM_LOST) {
         vm->missed_generation = 0;
@@ -418,6 +422,9 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
     }
     memcpy(vm->detail, command->vm.detail, sizeof vm->detail);
     vm->refused = command->vm.refused;
+    if (vm->shutdown.has_begun && !vm->detail[0]) {
+        vm_explain(vm, "it was shut down for maintenance");
+    }
     if (command->vm.cause == STOP_ENDED && !vm->stop_requested &&
         response_of(registry, vm, node, &destination) == RESPONSE_STOP) {
         vm_explain(vm, registry_response_cause(vm, node).text);

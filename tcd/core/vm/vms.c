@@ -18,6 +18,7 @@
 #include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/restarts.h"
+#include "tcd/core/vm/shutdowns.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -53,6 +54,9 @@ static const unsigned vm_moves[COMMAND_KIND_COUNT] = {
     [COMMAND_VM_SUSPEND_REQUESTED] = IN(VM_RUNNING),
     [COMMAND_VM_SUSPEND_FAILED] = IN(VM_RUNNING),
     [COMMAND_VM_MEMORY_FOUND] = IN(VM_LAUNCHING),
+    [COMMAND_SHUTDOWN_ANNOUNCED] = IN(VM_RUNNING),
+    [COMMAND_SHUTDOWN_CANCELLED] = ~IN(VM_DELETED),
+    [COMMAND_SHUTDOWN_BEGUN] = IN(VM_RUNNING),
     [COMMAND_VM_CPU_REPORTED] = IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_RESUMING),
     [COMMAND_COPY_DESTROYED] =
         IN(VM_LAUNCHING) | IN(VM_RUNNING) | IN(VM_PAUSED) | IN(VM_STOPPED) | IN(VM_LOST),
@@ -219,7 +223,7 @@ enum refusal_code vm_check_move(struct registry *registry, const struct vm *vm,
     TRY_VERDICT(suspension_check_command(registry, vm, kind));
     TRY_VERDICT(rescue_run_check_command(registry, vm, kind));
     TRY_VERDICT(in_place_check_command(registry, vm, kind));
-    if (kind == COMMAND_VM_STOP_REQUESTED && suspension_is_saved(vm) &&
+    if (kind == COMMAND_VM_STOP_REQUESTED && (suspension_is_saved(vm) || vm->shutdown.has_begun) &&
         !recovery_doubts(registry, vm)) {
         return REFUSAL_NONE;
     }
@@ -360,6 +364,9 @@ void vm_count(struct registry *registry, const struct vm *vm)
 void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place place)
 {
     count_owner(registry, vm, REMOVED);
+    if (vm->owner.node != 0 && place.node != vm->owner.node) {
+        vm->shutdown = (struct vm_shutdown){0};
+    }
     vm->owner = place;
     count_owner(registry, vm, ADDED);
 }
@@ -391,6 +398,7 @@ void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)
     vm->state = state;
     guest_follow_state(vm);
     suspension_follow_state(vm);
+    shutdown_follow_state(vm);
     disk_follow_state(vm);
     count_owner(registry, vm, ADDED);
     if (state == VM_STOPPED || state == VM_DELETED) {

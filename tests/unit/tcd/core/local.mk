@@ -50,6 +50,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_cpus \
 	tests/unit/tcd/core/test_forgotten_runs \
 	tests/unit/tcd/core/test_rollback_marks \
+	tests/unit/tcd/core/test_shutdowns \
 	tests/unit/tcd/core/test_suspension \
 	tests/unit/tcd/core/test_versions \
 	tests/unit/tcd/core/test_vm_continuity \
@@ -98,6 +99,7 @@ tests_unit_tcd_core_test_snapshot_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_cpus_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_forgotten_runs_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rollback_marks_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_shutdowns_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_suspension_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_versions_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_vm_continuity_LDADD = $(LINK_CORE_TEST)

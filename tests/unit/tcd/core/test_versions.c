@@ -57,6 +57,9 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_OWNERS_CHANGED] = "",
     [COMMAND_KEY_REPLACED] = "",
     [COMMAND_VM_RESIZED] = "generation",
+    [COMMAND_SHUTDOWN_ANNOUNCED] = "generation",
+    [COMMAND_SHUTDOWN_CANCELLED] = "generation",
+    [COMMAND_SHUTDOWN_BEGUN] = "generation",
     [COMMAND_VM_LOCATED] = "generation",
     [COMMAND_VM_RUN_RECALLED] = "registration generation",
     [COMMAND_VM_NUMBERS_RECALLED] = "registration generation",
@@ -201,6 +204,32 @@ static struct command make_of_suspension(struct fixture *fixture, enum command_k
     }
     command = fixture_vm_command(fixture, kind, 1);
     command.vm.saved_generation = fixture_vm(fixture, 1)->granted_generation;
+    return command;
+}
+
+static struct command make_of_shutdown(struct fixture *fixture, enum command_kind kind)
+{
+    struct command command;
+
+    fixture_add_guests(fixture);
+    must(fixture, fixture_lasting_launch(fixture, 1, 0));
+    fixture_bring_up(fixture, 1);
+    command = fixture_command(fixture, COMMAND_NODE_CORDONED);
+    command.node_cordoned.node = fixture_node_name(0);
+    command.node_cordoned.cordoned = true;
+    must(fixture, command);
+    command = fixture_vm_command(fixture, COMMAND_SHUTDOWN_ANNOUNCED, 1);
+    command.actor = fixture_key_id(FIXTURE_OPERATOR);
+    command.vm.notice_s = command.vm.grace_ms = 1;
+    if (kind == COMMAND_SHUTDOWN_ANNOUNCED) {
+        return command;
+    }
+    must(fixture, command);
+    command = fixture_vm_command(fixture, kind, 1);
+    command.steady_s = fixture_vm(fixture, 1)->shutdown.at.steady_s;
+    if (kind == COMMAND_SHUTDOWN_CANCELLED) {
+        command.actor = fixture_key_id(FIXTURE_OPERATOR);
+    }
     return command;
 }
 
@@ -656,6 +685,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         command = fixture_vm_command(fixture, kind, 1);
         command.vm.vcpu_count = 2;
         command.vm.memory_size = UINT64_C(1) << 30;
+        break;
+    case COMMAND_SHUTDOWN_ANNOUNCED:
+    case COMMAND_SHUTDOWN_CANCELLED:
+    case COMMAND_SHUTDOWN_BEGUN:
+        command = make_of_shutdown(fixture, kind);
         break;
     case COMMAND_VM_SUSPEND_REQUESTED:
     case COMMAND_VM_SUSPEND_FAILED:

@@ -1,0 +1,88 @@
+#!/usr/bin/env bats
+# A strict site's month, with VMs that can neither move nor be suspended. The hosts are simulated, but the VMs are real.
+# The tests build on each other, because they follow one update until it is complete.
+# network: its own
+# shellcheck disable=SC2154  # perimeter is set by the support files
+
+load_support() {
+    bats_require_minimum_version 1.5.0
+    # shellcheck source=tests/system/closed_hosts/site_apply.bash
+    . "$TOP_SRCDIR/tests/system/closed_hosts/site_apply.bash"
+    # shellcheck source=tests/system/vms/small_guest.bash
+    . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
+}
+
+teardown_file() {
+    load_support
+    [ ! -f "$perimeter_place" ] || perimeter_finish
+}
+
+setup() {
+    [ "$(id -u)" = 0 ] || skip "only root can give the hosts their addresses"
+    load_support
+    [ ! -f "$perimeter_place" ] || cd "$perimeter/desk" || return
+}
+
+carol() {
+    operator "$@" --identity "$perimeter/desk/carol.key"
+}
+
+web_is() {
+    carol vm get web -o json | jq -e "$1"
+}
+
+version_of() {
+    operator host status "$1" -o json | jq -r .version
+}
+
+reference_count() {
+    operator perimeter show --text | grep -c 'reference '
+}
+
+@test "a site with two nodes runs a VM with the default policy on the first" {
+    site_begin 1
+    tccpctl user new carol --no-passphrase --out carol.key
+    site_set customers '{"carol.key.pub"}'
+    printf '[node n%d]\naddresses = {"192.0.2.2%d/24"}\n' 1 1 2 2 >>site.conf
+    site_found tc1 n1 n2
+    carol user enroll --wait
+    small_guest_build idle idle.raw
+    carol image seal idle.raw --out "$perimeter/image" --memory 32M --vcpu 1 --no-kernel-profile
+    eventually 60 n1 -- carol vm launch "$perimeter/image" --name web --node n1 --dry-run
+    carol vm launch "$perimeter/image" --name web --node n1 --needs-strict --wait
+    web_is .disk_lasts
+}
+
+@test "the endorsement is renewed while that VM keeps its node on the old image" {
+    before=$(operator status -o json | jq -r .endorsement_not_after)
+    started=$(web_is '.actions[] | select(.action == "start").at')
+    challenge=$(tccpctl ete challenge -o name)
+    site_set version '"2"'
+    for _ in allow withdraw endorse; do
+        round --challenge "$challenge"
+    done
+    waits_for vms --challenge "$challenge" --wait
+    is_strict yes
+    [[ $(jq -r .endorsement_not_after outcome) > "$before" ]]
+    [[ $(jq -r .text outcome) == *'older image, which stays allowed: n1.'*--shutdown-at* ]]
+    grep 'n1 is skipped. It has VMs that cannot move: web' failure
+    [ "$(version_of tc1) $(version_of n1) $(version_of n2)" = '2 1 2' ]
+    [ "$(reference_count)" = 2 ]
+    web_is ".state == \"running\" and .shutdown == null and any(.actions[]; .at == $started)"
+    operator node list -o json | jq -e 'all(.cordoned | not)'
+}
+
+@test "after an announced shutdown, a later run finishes the update, and the VM runs again" {
+    waits_for vms --shutdown-at 30s --grace 1s
+    grep 'web (its shutdown is announced for' failure
+    # Nobody is at work on the node, so the time alone stops nothing.
+    eventually 60 tc1 -- web_is '.shutdown == "due"'
+    web_is '.state == "running"'
+    round
+    waits_for null
+    is_strict yes
+    [ "$(version_of n1)" = 2 ]
+    [ "$(reference_count)" = 1 ]
+    eventually 60 n1 tc1 -- web_is '.state == "running" and .shutdown == null'
+    carol vm proof get web --needs-strict --wait
+}
