@@ -524,8 +524,10 @@ static enum exit_code actions_print(const struct cli *cli, const struct value *a
 
 /* The coordinator's own account takes the place of the advice that a list has room for; but it has
  * none for files that cannot be accepted. */
-static void next_set(struct value *object, const Tccp__VmStatus *vm)
+static void next_set(const struct client_session *session, struct value *object,
+                     const Tccp__VmStatus *vm)
 {
+    const struct phrase lost_policy = vm_hint_of_lost_policy(session, vm);
     const struct listed_disk disk = listed_disk_remarked(vm);
     struct refusal refusal;
     const bool has_next =
@@ -551,8 +553,12 @@ static void next_set(struct value *object, const Tccp__VmStatus *vm)
     if (has_next && vm->in_place_backup_s == 0) {
         value_set_string(object, "detail", *vm->detail ? vm->detail : NULL);
     }
-    if (!vm->disk_lasts && (vm->needs_consent || vm->forgotten_policy_number != 0) &&
-        vm_has_ended(vm)) {
+    /* Where the coordinator names no command, it is still waiting, and would accept none. */
+    if (*lost_policy.text && (!has_next || strchr(vm->disk->next, '`'))) {
+        value_set_string(object, "next", lost_policy.text);
+        return;
+    }
+    if (!vm->disk_lasts && vm->needs_consent && vm_has_ended(vm)) {
         value_set_string(object, "next", vm_hint_to_run(vm, vm->name).text);
         return;
     }
@@ -635,7 +641,7 @@ enum exit_code vm_get(struct cli *cli)
     CLI_TRY(client_vms_verify(session, &vm, 1, &result));
     listed_labels_read(vm, &document);
     verification_set(cli, object, vm, &result, &document.labels);
-    next_set(object, vm);
+    next_set(session, object, vm);
     if (vm->unreviewed_since_s != 0) {
         value_set(object, "recovery", review_request(vm->unreviewed_since_s));
     }

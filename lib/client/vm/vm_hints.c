@@ -1,6 +1,8 @@
 #include "lib/client/vm/vm_hints.h"
 
+#include "lib/base/protobuf.h"
 #include "lib/client/base/wire.h"
+#include "lib/client/vm/policy_memory.h"
 
 #include <unistd.h>
 
@@ -93,6 +95,22 @@ struct phrase vm_hint_to_run(const Tccp__VmStatus *vm, const char *word)
     return vm_is_in(vm, WIRE_VM_RUNNING)
                ? no_hint
                : phrase_of("wait until `tccpctl vm get %s` shows it as running", word);
+}
+
+struct phrase vm_hint_of_lost_policy(const struct client_session *session, const Tccp__VmStatus *vm)
+{
+    OWN(policy_change) struct policy_change known = {0};
+    Tccp__VmStatus status = *vm;
+    struct digest id;
+
+    if (digest_of_view(protobuf_view(vm->vm), &id) == STATUS_OK &&
+        policy_memory_load(session, &id, &known, NULL) == STATUS_OK &&
+        known.version.number > vm->policy_number) {
+        status.forgotten_policy_number = known.version.number;
+    }
+    return status.forgotten_policy_number != 0 && (vm_has_ended(vm) || vm_is_saved(vm))
+               ? vm_hint_to_run(&status, vm->name)
+               : no_hint;
 }
 
 struct phrase vm_hint_to_stop(const Tccp__VmStatus *vm, const char *word)

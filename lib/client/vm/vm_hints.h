@@ -23,6 +23,10 @@ struct phrase vm_hint_of_refusal(const Tccp__VmStatus *vm, const char *word,
 enum exit_code vm_ask(struct client_session *session, enum session_kind kind, const char *what,
                       const char *word, const Tccp__VmStatus *vm, Tccp__AdminRequest *request,
                       Tccp__AdminResponse **ret_response);
+/* Empty unless the VM cannot start because the coordinator lacks a policy change. After a recovery,
+ * only the machine that signed the change may know of it. */
+struct phrase vm_hint_of_lost_policy(const struct client_session *session,
+                                     const Tccp__VmStatus *vm);
 /* For a VM whose rekey is unfinished. */
 struct phrase vm_hint_to_rekey(const char *word);
 

@@ -110,6 +110,7 @@ node_upgrade() {
 }
 
 @test "the client refuses a coordinator that withholds a change, and the proof of a lower number" {
+    shows '.next | test("owner runs `tccpctl vm policy set job`$")' vm get job
     run -3 customer vm policy show job
     run -3 customer vm start job
     run -3 customer vm export db exported --image image
