@@ -121,6 +121,10 @@ update_killed_at() {
     runs n1 1
     runs n2 1
     nothing_is_held
+    hosted_fails 2 'pinned (its shutdown is announced' update n1 --image node-2.efi --shutdown-at 1d
+    update n1 --image node-2.efi --skip-blocked -o json | jq -e '.[0].result == "blocked"'
+    nothing_is_held
+    perimeter_ctl node uncordon n1 2>&1 | grep 'shutdown of pinned is cancelled'
     customer vm stop pinned --force --yes --wait
 }
 

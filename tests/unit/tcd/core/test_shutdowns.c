@@ -79,8 +79,7 @@ TEST(a_vm_that_its_node_would_not_take_back_is_not_shut_down)
     struct command report;
 
     run_announced();
-    report = OF_NODE(COMMAND_HOST_REPORTED, ALONE);
-    report.host_reported = fixture_node(&fixture, ALONE)->host;
+    report = fixture_storage(&fixture, ALONE, "", 3 * FIXTURE_DISK_SIZE);
     report.host_reported.memory_size = vm()->memory_size - 1;
     assert_done(report);
     assert_verdict(late_by(COMMAND_SHUTDOWN_BEGUN, 0), "wrong-state");
@@ -88,6 +87,16 @@ TEST(a_vm_that_its_node_would_not_take_back_is_not_shut_down)
     report.host_reported.memory_size++;
     assert_done(report);
     assert_done(late_by(COMMAND_SHUTDOWN_BEGUN, 0));
+}
+
+TEST(a_vm_whose_start_would_need_consent_is_not_shut_down)
+{
+    run_announced();
+    fixture_make_strict(&fixture);
+    assert_done(fixture_command(&fixture, COMMAND_ROLLBACK_SUSPECTED));
+    assert_verdict(late_by(COMMAND_SHUTDOWN_BEGUN, 0), "wrong-state");
+    assert_string_equal(announce_as(FIXTURE_OPERATOR), "wrong-state");
+    assert_says(fixture.outcome.detail, "only an owner");
 }
 
 TEST(a_wrong_date_does_not_bring_a_shutdown_forward)
@@ -157,8 +166,12 @@ TEST(a_vm_that_a_user_stops_meanwhile_stays_stopped)
 
 TEST(a_disk_that_was_not_closed_is_left_to_the_owner_if_the_policy_forbids_restarts)
 {
-    run_announced();
-    assert_false(vm()->policy.may_restart);
+    struct command launch = fixture_lasting_launch(&fixture, VM, ALONE);
+
+    launch.launch_authorized.policy.may_restart = false;
+    run_by(launch);
+    cordon(true);
+    assert_string_equal(announce_as(FIXTURE_OPERATOR), "none");
     assert_done(late_by(COMMAND_SHUTDOWN_BEGUN, 0));
     assert_done(gone());
     cordon(false);
