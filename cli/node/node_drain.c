@@ -593,7 +593,7 @@ enum exit_code node_empty(const struct cli *cli, struct client_session *session,
     free(drain.vms);
     if (!is_blocked) {
         /* A drain that has stalled blocks the node as well, and has said so already. */
-        *is_skipped = exit_code == EXIT_TIMEOUT && option_is_set(cli, "skip-blocked");
+        *is_skipped = exit_code == EXIT_TIMED_OUT && option_is_set(cli, "skip-blocked");
         return exit_code;
     }
     if (option_is_set(cli, "skip-blocked")) {
