@@ -571,6 +571,7 @@ static enum exit_code program_start(struct program *program)
     }
     status = host_open(&(struct host_config){.loop = program->loop,
                                              .tcti = config->tcti,
+                                             .is_closed = access(HOST_RELEASE_FILE, F_OK) == 0,
                                              .ek_certificate_path = config->ek_certificate_path,
                                              .event_log_path = config->event_log_path,
                                              .ima_log_path = config->ima_log_path},

@@ -5,12 +5,14 @@
 #include "lib/daemon/worker.h"
 #include "lib/transport/timer.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
     BACKOFF_BASE_MS = 100,
     BACKOFF_MAX_MS = 5000, /* so much later than the TPM itself an agent comes back at most */
+    TIME_NOISE_MS = 200,
     DEADLINE_MS_MAX = 60 * 60 * 1000,
     SILENCE_MS_MAX = 10 * 1000, /* who lets a deadline pass and takes longer than this hangs */
 };
@@ -31,11 +33,18 @@ struct job {
     bool is_trouble; /* of the TPM: to be tried again */
     char failure[TPM_FAILURE_SIZE];
     const char *hint;
+    struct tpm_times times;
 };
 
 struct host {
     struct host_config config;
     struct worker *worker;
+    struct worker *urgent_worker; /* NULL before the first urgent errand */
+    /* The thread that holds `turn` may use the TPM. One that waits for it holds `queue`, so that
+     * the other cannot take two turns in a row. */
+    pthread_mutex_t turn, queue;
+    bool may_yield; /* The worker is in a task, on a connection that it has verified. */
+    struct tpm_times logged_times;
     struct tpm_identity identity;
     size_t ek_index; /* host_ek() */
     struct tpm *tpm; /* the worker's thread's, and: */
@@ -47,7 +56,7 @@ struct host {
     struct job *errands; /* to be done first, in this order */
     struct job *wanted;  /* what was asked for and is not answered; NULL: nothing */
     struct job *running; /* what the worker has: one of these, one that came to nothing, a look */
-    uint64_t running_since_ms; /* time_boot_ms() */
+    _Atomic uint64_t progress_ms; /* time_boot_ms() when that began, or the TPM last answered */
     struct timer *retry, *deadline, *silence;
     struct backoff backoff;
     bool is_closing;
@@ -72,6 +81,31 @@ static void job_free(struct job *job)
 DEFINE_OWN_POINTER(job, job_free)
 
 /* --- on the worker's thread --- */
+
+static void turn_take(struct host *host)
+{
+    (void)pthread_mutex_lock(&host->queue);
+    (void)pthread_mutex_lock(&host->turn);
+    (void)pthread_mutex_unlock(&host->queue);
+}
+
+static void turn_end(struct host *host)
+{
+    (void)pthread_mutex_unlock(&host->turn);
+}
+
+static void on_answer(void *argument)
+{
+    struct host *host = argument;
+
+    host->progress_ms = time_boot_ms();
+    if (host->may_yield) {
+        host->may_yield = false;
+        turn_end(host);
+        turn_take(host);
+        host->may_yield = true;
+    }
+}
 
 /* A TPM that was exchanged while we ran is another host. */
 static enum status identity_require_same(struct job *job)
@@ -175,7 +209,9 @@ static void attempt(struct job *job)
 
     job->is_trouble = status != STATUS_OK;
     if (status == STATUS_OK && !job->is_look) {
+        job->host->may_yield = true;
         status = task_do(job);
+        job->host->may_yield = false;
         job->is_trouble = status == STATUS_TPM || status == STATUS_DENIED;
     }
     job->report.status = status;
@@ -193,8 +229,10 @@ static void attempt(struct job *job)
 static void job_work(void *argument)
 {
     struct job *job = argument;
-    bool was_connected = tpm_is_connected(job->host->tpm);
+    bool was_connected;
 
+    turn_take(job->host);
+    was_connected = tpm_is_connected(job->host->tpm);
     job->failure[0] = '\0';
     attempt(job);
     /* Reset since the last task: a connection made anew tells it from a TPM in trouble. */
@@ -202,9 +240,47 @@ static void job_work(void *argument)
         job->failure[0] = '\0';
         attempt(job);
     }
+    job->times = tpm_times(job->host->tpm);
+    turn_end(job->host);
+}
+
+/* On the urgent worker's thread. It never connects, because the other may be in a task. */
+static void urgent_work(void *argument)
+{
+    struct job *job = argument;
+    struct tpm *tpm = job->host->tpm;
+
+    turn_take(job->host);
+    job->report.status = tpm_is_connected(tpm) && !tpm_failure(tpm)[0]
+                             ? job->task.work.run(job->task.work.argument, tpm)
+                             : STATUS_TPM;
+    job->times = tpm_times(tpm);
+    turn_end(job->host);
 }
 
 /* --- health, on the loop --- */
+
+static bool time_has_changed(unsigned before_ms, unsigned now_ms)
+{
+    return now_ms != 0 && (before_ms == 0 || now_ms > 2 * before_ms + TIME_NOISE_MS ||
+                           before_ms > 2 * now_ms + TIME_NOISE_MS);
+}
+
+/* A closed host's status shows what this line says. */
+static void times_log(struct host *host, const struct tpm_times *now)
+{
+    const struct tpm_times *before = &host->logged_times;
+
+    if (time_has_changed(before->command_ms, now->command_ms) ||
+        time_has_changed(before->quote_ms, now->quote_ms) ||
+        time_has_changed(before->counter_ms, now->counter_ms) ||
+        time_has_changed(before->ek_ms, now->ek_ms)) {
+        host->logged_times = *now;
+        log_event(host->config.is_closed ? LOG_NOTICE : LOG_INFO, "tpm-times",
+                  "command_ms=%u quote_ms=%u counter_ms=%u ek_ms=%u", now->command_ms,
+                  now->quote_ms, now->counter_ms, now->ek_ms);
+    }
+}
 
 static void host_ill(struct host *host, const char *failure, const char *hint)
 {
@@ -305,7 +381,7 @@ static void host_go_on(struct host *host)
         return;
     }
     host->running = job;
-    host->running_since_ms = time_boot_ms();
+    host->progress_ms = time_boot_ms();
     if (worker_submit(host->worker, job_work, job_done, job) != STATUS_OK) {
         host->running = NULL;
         if (job->is_look) {
@@ -323,6 +399,7 @@ static void job_done(void *argument)
 
     host->running = NULL;
     timer_stop(host->silence);
+    times_log(host, &job->times);
     if (!host->is_closing) {
         if (job->is_trouble) {
             host_ill(host, job->failure, job->hint);
@@ -353,7 +430,14 @@ static void on_retry(void *argument)
 
 static void on_silence(void *argument)
 {
-    host_ill(argument, "it does not answer",
+    struct host *host = argument;
+    const uint64_t end_ms = host->progress_ms + SILENCE_MS_MAX, now_ms = time_boot_ms();
+
+    if (now_ms < end_ms) {
+        timer_start(host->silence, end_ms - now_ms);
+        return;
+    }
+    host_ill(host, "it does not answer",
              "check whether it hangs; this program continues when it answers");
 }
 
@@ -364,13 +448,7 @@ static void on_deadline(void *argument)
 
     /* The task may have had little time: that it is late says nothing of the TPM yet. */
     if (host->running) {
-        uint64_t silence_ms = time_boot_ms() - host->running_since_ms;
-
-        if (silence_ms >= SILENCE_MS_MAX) {
-            on_silence(host);
-        } else {
-            timer_start(host->silence, SILENCE_MS_MAX - silence_ms);
-        }
+        on_silence(host);
     }
     wanted_end(host, is_restless ? STATUS_BUSY : STATUS_TIMEOUT);
 }
@@ -407,27 +485,69 @@ enum status host_submit(struct host *host, const struct host_task *task, host_do
     return STATUS_OK;
 }
 
-enum status host_send(struct host *host, const struct host_work *errand, host_done done,
-                      void *argument)
+static void errand_queue(struct job *job)
 {
-    struct job **last = &host->errands, *job;
+    struct job **last = &job->host->errands;
 
-    if (host->is_closing) {
-        return STATUS_CLOSED;
-    }
-    job = calloc(1, sizeof *job);
-    if (!job) {
-        return STATUS_NO_MEMORY;
-    }
-    job->host = host;
-    job->task.work = *errand;
-    job->done = done;
-    job->argument = argument;
     while (*last) {
         last = &(*last)->next;
     }
     *last = job;
-    host_go_on(host);
+    host_go_on(job->host);
+}
+
+static enum status errand_new(struct host *host, const struct host_work *errand, host_done done,
+                              void *argument, struct job **ret_job)
+{
+    if (host->is_closing) {
+        return STATUS_CLOSED;
+    }
+    *ret_job = malloc(sizeof **ret_job);
+    if (!*ret_job) {
+        return STATUS_NO_MEMORY;
+    }
+    **ret_job = (struct job){.host = host,
+                             .task.work = *errand,
+                             .done = done,
+                             .argument = argument,
+                             .report.status = STATUS_CLOSED};
+    return STATUS_OK;
+}
+
+enum status host_send(struct host *host, const struct host_work *errand, host_done done,
+                      void *argument)
+{
+    struct job *job;
+
+    TRY(errand_new(host, errand, done, argument, &job));
+    errand_queue(job);
+    return STATUS_OK;
+}
+
+static void urgent_done(void *argument)
+{
+    struct job *job = argument;
+
+    if (job->report.status == STATUS_TPM) {
+        errand_queue(job);
+        return;
+    }
+    times_log(job->host, &job->times);
+    job->done(job->argument, &job->report);
+    job_free(job);
+}
+
+enum status host_send_urgent(struct host *host, const struct host_work *errand, host_done done,
+                             void *argument)
+{
+    struct job *job;
+
+    TRY(errand_new(host, errand, done, argument, &job));
+    if ((!host->urgent_worker &&
+         worker_open(host->config.loop, 1, 1, &host->urgent_worker) != STATUS_OK) ||
+        worker_submit(host->urgent_worker, urgent_work, urgent_done, job) != STATUS_OK) {
+        errand_queue(job);
+    }
     return STATUS_OK;
 }
 
@@ -470,7 +590,11 @@ static enum status identity_read(struct host *host, char *ret_error)
     enum status status;
 
     TRY(inspection_open(&source, &host->tpm, &host->identity, ret_error));
+    tpm_watch(host->tpm, on_answer, host);
     status = tpm_boot(host->tpm, &host->boot);
+    if (status == STATUS_OK && host->config.needs_owner) {
+        status = tpm_require_owner(host->tpm);
+    }
     return status == STATUS_OK ? STATUS_OK
                                : inspection_failed(source.tcti, host->tpm, status, ret_error);
 }
@@ -484,6 +608,7 @@ enum status host_open(const struct host_config *config, struct host **ret_host, 
         return STATUS_NO_MEMORY;
     }
     host->config = *config;
+    host->turn = host->queue = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     ima_log_file_init(&host->ima_log);
     host->backoff = (struct backoff){.base_ms = BACKOFF_BASE_MS, .max_ms = BACKOFF_MAX_MS};
     TRY(identity_read(host, ret_error));
@@ -521,6 +646,7 @@ void host_close(struct host *host)
 {
     host->is_closing = true;
     wanted_end(host, STATUS_CLOSED);
+    worker_close(host->urgent_worker);
     worker_close(host->worker);
     while (host->errands) {
         errand_end(host, &(struct host_report){.status = STATUS_CLOSED});

@@ -19,6 +19,8 @@ struct host_config {
     struct uv_loop_s *loop;
     const char *tcti, *event_log_path, *ima_log_path; /* they outlive the host */
     const char *ek_certificate_path;                  /* see struct inspection_source */
+    bool is_closed;   /* Its status shows the TPM's times, so they are always logged. */
+    bool needs_owner; /* see tpm_require_owner() */
     /*
      * The TPM was reset, or started again, since it was opened. Runs on its thread before anybody
      * gets evidence of that boot, and says whether this program may go on with what is measured
@@ -98,6 +100,11 @@ WARN_UNUSED enum status host_submit(struct host *host, const struct host_task *t
  */
 WARN_UNUSED enum status host_send(struct host *host, const struct host_work *errand, host_done done,
                                   void *argument);
+
+/* The same for an errand that uses only the TPM's counters. It runs on a second thread, between two
+ * commands of whatever is under way, which can take half a minute on a slow TPM. */
+WARN_UNUSED enum status host_send_urgent(struct host *host, const struct host_work *errand,
+                                         host_done done, void *argument);
 
 /* Nobody waits any more for what was asked with this argument: its done() will not run. */
 void host_forget(struct host *host, const void *argument);

@@ -53,29 +53,47 @@ enum status inspection_failed(const char *tcti, const struct tpm *tpm, enum stat
     return status;
 }
 
-enum status inspection_open(const struct inspection_source *source, struct tpm **ret_tpm,
-                            struct tpm_identity *ret_identity, char *ret_error)
+enum status inspection_connect(const char *tcti, struct tpm **ret_tpm, char *ret_error)
 {
-    OWN(certificate_list) struct certificate_list given = {0};
     OWN(tpm) struct tpm *tpm = NULL;
     const char *why;
-    enum status status = tcti_check(source->tcti, &why);
+    enum status status = tcti_check(tcti, &why);
 
     if (status != STATUS_OK) {
         (void)snprintf(ret_error, INSPECTION_ERROR_SIZE, "%s", why);
         return status;
     }
+    TRY(tpm_new(tcti, &tpm));
+    status = tpm_connect(tpm);
+    if (status != STATUS_OK) {
+        return inspection_failed(tcti, tpm, status, ret_error);
+    }
+    *ret_tpm = TAKE(tpm);
+    return STATUS_OK;
+}
+
+enum status inspection_identify(const struct inspection_source *source, struct tpm *tpm,
+                                struct tpm_identity *ret_identity, char *ret_error)
+{
+    OWN(certificate_list) struct certificate_list given = {0};
+    enum status status;
+
     if (source->ek_certificate_path && source->ek_certificate_path[0]) {
         TRY(certificates_load(source->ek_certificate_path, &given, ret_error));
     }
-    TRY(tpm_new(source->tcti, &tpm));
-    status = tpm_connect(tpm);
-    if (status == STATUS_OK) {
-        status = tpm_identity(tpm, &given, ret_identity);
-    }
-    if (status != STATUS_OK) {
-        return inspection_failed(source->tcti, tpm, status, ret_error);
-    }
+    status = tpm_identity(tpm, &given, ret_identity);
+    return status == STATUS_OK ? STATUS_OK
+                               : inspection_failed(source->tcti, tpm, status, ret_error);
+}
+
+enum status inspection_open(const struct inspection_source *source, struct tpm **ret_tpm,
+                            struct tpm_identity *ret_identity, char *ret_error)
+{
+    OWN(tpm) struct tpm *tpm = NULL;
+
+    TRY(inspection_connect(source->tcti, &tpm, ret_error));
+    tpm_allow_persistence(tpm);
+    TRY(inspection_identify(source, tpm, ret_identity, ret_error));
     *ret_tpm = TAKE(tpm);
     return STATUS_OK;
 }

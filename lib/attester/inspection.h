@@ -25,6 +25,10 @@ struct inspection_source {
 WARN_UNUSED enum status inspection_open(const struct inspection_source *source,
                                         struct tpm **ret_tpm, struct tpm_identity *ret_identity,
                                         char *ret_error);
+/* Its two steps, for a check: these never store a key in the TPM. */
+WARN_UNUSED enum status inspection_connect(const char *tcti, struct tpm **ret_tpm, char *ret_error);
+WARN_UNUSED enum status inspection_identify(const struct inspection_source *source, struct tpm *tpm,
+                                            struct tpm_identity *ret_identity, char *ret_error);
 /* Writes that line for a call of the TPM that failed with `status`, and returns it. */
 enum status inspection_failed(const char *tcti, const struct tpm *tpm, enum status status,
                               char *ret_error);

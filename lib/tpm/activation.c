@@ -1,5 +1,5 @@
 #include "lib/base/log.h"
-#include "lib/tpm/device.h"
+#include "lib/tpm/saved_key.h"
 
 #include <string.h>
 #include <tss2/tss2_mu.h>
@@ -31,6 +31,7 @@ enum status tpm_activate_credential(struct tpm *tpm, const struct tpm_ek *key, s
 {
     OWN(tpm_slot) struct tpm_slot ek = {0};
     OWN(tpm_slot) struct tpm_slot session = {0};
+    OWN(tpm_slot) struct tpm_slot ak = {0};
     TPM2B_ID_OBJECT credential = {.size = (UINT16)blob.size};
     TPM2B_ENCRYPTED_SECRET encrypted = {.size = (UINT16)encrypted_secret.size};
     OWN_ESYS TPM2B_DIGEST *opened = NULL;
@@ -47,9 +48,10 @@ enum status tpm_activate_credential(struct tpm *tpm, const struct tpm_ek *key, s
     TRY(TPM_CALL(tpm, "unmarshal",
                  Tss2_MU_TPMT_PUBLIC_Unmarshal(key->template.data, key->template.size, NULL,
                                                &template.publicArea)));
-    TRY(tpm_primary(tpm, ESYS_TR_RH_ENDORSEMENT, &template, &ek));
+    TRY(ek_load(tpm, key, &template, &ek));
     TRY(ek_session(tpm, ek.handle, template.publicArea.objectAttributes, &session));
-    rc = TPM_RUN(Esys_ActivateCredential(tpm->esys, tpm->ak, ek.handle, ESYS_TR_PASSWORD,
+    TRY(saved_key_load(tpm, &tpm->ak, &ak));
+    rc = TPM_RUN(Esys_ActivateCredential(tpm->esys, ak.handle, ek.handle, ESYS_TR_PASSWORD,
                                          session.handle, ESYS_TR_NONE, &credential, &encrypted,
                                          &opened));
     if (tpm_faults_parameter(rc)) {
@@ -62,6 +64,8 @@ enum status tpm_activate_credential(struct tpm *tpm, const struct tpm_ek *key, s
     }
     status = secret_copy((struct view){opened->buffer, opened->size}, ret_secret);
     secret_wipe(opened, sizeof *opened);
+    tpm_slot_free(&ak); /* Each loaded key makes the next commands slower. */
+    tpm_slot_free(&ek);
     tpm_overwrite_buffer(tpm);
     return status;
 }

@@ -15,19 +15,18 @@ static const TPMA_NV counter_attributes = (TPMA_NV)(TPM2_NT_COUNTER << TPMA_NV_T
 /* A TPM that is well and refuses a counter is in no trouble: everything else goes on. */
 static enum status counter_status(struct tpm *tpm, const char *command, TSS2_RC rc)
 {
-    switch (tpm_answer(rc)) {
-    case 0: /* It worked, or the TPM is gone. */
-    case TPM2_RC_INITIALIZE:
-    case TPM2_RC_FAILURE:
-    case TPM2_RC_RETRY:
-    case TPM2_RC_YIELDED:
-    case TPM2_RC_TESTING:
-    case TPM2_RC_NV_RATE:
-        return tpm_status(tpm, command, rc);
-    default: /* Not an enum. */
-        log_event(LOG_WARNING, "tpm-counter-refused", "command=%s code=0x%x", command, rc);
-        return STATUS_UNSUPPORTED;
+    const TSS2_RC answer = tpm_answer(rc);
+
+    /* Not through tpm_status(), so that nothing comes between the commands for a counter. */
+    if (rc == TSS2_RC_SUCCESS) {
+        return STATUS_OK;
     }
+    if (answer == 0 || answer == TPM2_RC_INITIALIZE || answer == TPM2_RC_FAILURE ||
+        tpm_puts_off(answer)) {
+        return tpm_status(tpm, command, rc);
+    }
+    log_event(LOG_WARNING, "tpm-counter-refused", "command=%s code=0x%x", command, rc);
+    return STATUS_UNSUPPORTED;
 }
 
 struct counter {
@@ -102,8 +101,8 @@ static enum status counter_value(const struct counter *counter, uint64_t *ret_va
     TSS2_RC rc = TPM_RUN(Esys_NV_Read(tpm->esys, counter->handle, counter->handle, ESYS_TR_PASSWORD,
                                       ESYS_TR_NONE, ESYS_TR_NONE, COUNTER_SIZE, 0, &data));
 
-    if (tpm_answer(rc) == TPM2_RC_NV_UNINITIALIZED) {
-        return STATUS_NOT_FOUND; /* Made, and never raised. */
+    if (tpm_answer(rc) == TPM2_RC_NV_UNINITIALIZED || tpm_answer(rc) == TPM2_RC_HANDLE) {
+        return STATUS_NOT_FOUND; /* It was never raised, or has been removed. */
     }
     TRY(counter_status(tpm, "NV_Read", rc));
     reader = reader_of((struct view){data->buffer, data->size});
@@ -111,27 +110,53 @@ static enum status counter_value(const struct counter *counter, uint64_t *ret_va
     return reader_done(&reader) ? STATUS_OK : STATUS_UNSUPPORTED;
 }
 
+/* Elections wait for the state's counter, so its handle is kept for as long as it works. */
+static enum status counter_open(struct tpm *tpm, TPM2_HANDLE index, struct counter *ret_counter)
+{
+    if (index != state_index || tpm->counter == ESYS_TR_NONE) {
+        return counter_find(tpm, index, ret_counter);
+    }
+    *ret_counter = (struct counter){.tpm = tpm, .handle = tpm->counter};
+    tpm->counter = ESYS_TR_NONE;
+    return STATUS_OK;
+}
+
+static enum status counter_keep(struct tpm *tpm, TPM2_HANDLE index, struct counter *counter)
+{
+    if (index == state_index) {
+        tpm->counter = TAKE(*counter).handle;
+    }
+    return STATUS_OK;
+}
+
 static enum status counter_read(struct tpm *tpm, TPM2_HANDLE index, uint64_t *ret_value)
 {
     OWN(counter) struct counter counter = {0};
 
-    TRY(counter_find(tpm, index, &counter));
-    return counter_value(&counter, ret_value);
+    TRY(counter_open(tpm, index, &counter));
+    TRY(counter_value(&counter, ret_value));
+    return counter_keep(tpm, index, &counter);
 }
 
 static enum status counter_raise(struct tpm *tpm, TPM2_HANDLE index, uint64_t *ret_value)
 {
     OWN(counter) struct counter counter = {0};
-    enum status status = counter_find(tpm, index, &counter);
+    enum status status = counter_open(tpm, index, &counter);
+    uint64_t start_ms;
 
     if (status == STATUS_NOT_FOUND) {
         status = counter_make(tpm, index, &counter);
     }
     TRY(status);
+    start_ms = tpm_clock_ms();
     TRY(counter_status(tpm, "NV_Increment",
                        TPM_RUN(Esys_NV_Increment(tpm->esys, counter.handle, counter.handle,
                                                  ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE))));
-    return counter_value(&counter, ret_value);
+    tpm->times.counter_ms = tpm_elapsed_ms(start_ms);
+    if (ret_value) {
+        TRY(counter_value(&counter, ret_value));
+    }
+    return counter_keep(tpm, index, &counter);
 }
 
 enum status tpm_counter_read(struct tpm *tpm, uint64_t *ret_value)

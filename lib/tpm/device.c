@@ -1,6 +1,8 @@
 #include "lib/tpm/device.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/format.h"
+#include "lib/tpm/saved_key.h"
 #include "lib/tpm/templates.h"
 
 #include <stdio.h>
@@ -28,20 +30,30 @@ __attribute__((constructor)) static void library_silence(void)
     (void)setenv("TSS2_LOG", "all+none", 0);
 }
 
+uint64_t tpm_clock_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+unsigned tpm_elapsed_ms(uint64_t start_ms)
+{
+    return (unsigned)max_u64(tpm_clock_ms() - start_ms, 1);
+}
+
+bool tpm_puts_off(TSS2_RC answer)
+{
+    return answer == TPM2_RC_RETRY || answer == TPM2_RC_YIELDED || answer == TPM2_RC_TESTING ||
+           answer == TPM2_RC_NV_RATE || answer == TPM2_RC_NV_UNAVAILABLE;
+}
+
 bool attempt_again(struct attempt *attempt, TSS2_RC rc)
 {
     struct timespec pause;
 
-    switch (tpm_answer(rc)) {
-    case TPM2_RC_RETRY:
-    case TPM2_RC_YIELDED:
-    case TPM2_RC_TESTING:
-    case TPM2_RC_NV_RATE:
-        break;
-    default: /* Not an enum: any other answer is final. */
-        return false;
-    }
-    if (attempt->waited_ms >= TPM_RETRY_MS_MAX) {
+    if (!tpm_puts_off(tpm_answer(rc)) || attempt->waited_ms >= TPM_RETRY_MS_MAX) {
         return false;
     }
     attempt->pause_ms = attempt->pause_ms == 0 ? PAUSE_MS_FIRST : attempt->pause_ms * 2;
@@ -88,8 +100,8 @@ void tpm_failed(struct tpm *tpm, const char *hint, const char *format, ...)
 /* What an administrator can do about an answer. */
 static const char *answer_hint(TSS2_RC answer)
 {
-    if (is_password_refused(answer)) {
-        return "its endorsement hierarchy must have no password";
+    if (tpm_puts_off(answer)) {
+        return "it puts commands off for too long: see what else uses it";
     }
     switch (answer) {
     case 0:
@@ -106,11 +118,6 @@ static const char *answer_hint(TSS2_RC answer)
     case TPM2_RC_SESSION_HANDLES:
     case TPM2_RC_MEMORY:
         return "its slots are full: have nothing use it but by way of the resource manager";
-    case TPM2_RC_RETRY:
-    case TPM2_RC_YIELDED:
-    case TPM2_RC_TESTING:
-    case TPM2_RC_NV_RATE:
-        return "it puts commands off for too long: see what else uses it";
     default: /* Not an enum: all others say what they mean. */
         return "";
     }
@@ -121,6 +128,9 @@ enum status tpm_status(struct tpm *tpm, const char *command, TSS2_RC rc)
     TSS2_RC answer = tpm_answer(rc);
 
     if (rc == TSS2_RC_SUCCESS) {
+        if (tpm->on_answer) {
+            tpm->on_answer(tpm->answer_argument);
+        }
         return STATUS_OK;
     }
     /* What tss2 says of troubles of its own is no help to anybody. */
@@ -139,11 +149,29 @@ const char *tpm_failure_hint(const struct tpm *tpm)
     return tpm->hint ? tpm->hint : "";
 }
 
+struct tpm_times tpm_times(const struct tpm *tpm)
+{
+    return tpm->times;
+}
+
+void tpm_watch(struct tpm *tpm, void (*on_answer)(void *argument), void *argument)
+{
+    tpm->on_answer = on_answer;
+    tpm->answer_argument = argument;
+}
+
+void tpm_allow_persistence(struct tpm *tpm)
+{
+    tpm->may_persist = true;
+}
+
 void tpm_slot_free(struct tpm_slot *slot)
 {
     struct tpm_slot old = TAKE(*slot);
 
-    if (old.tpm) {
+    if (old.is_persistent) {
+        (void)Esys_TR_Close(old.tpm->esys, &old.handle);
+    } else if (old.tpm) {
         /* Nothing more can be done here about a failure than to keep it: what was left behind goes
          * with the connection. */
         (void)!TPM_CALL(old.tpm, "FlushContext", Esys_FlushContext(old.tpm->esys, old.handle));
@@ -151,26 +179,42 @@ void tpm_slot_free(struct tpm_slot *slot)
 }
 
 TSS2_RC tpm_primary_try(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
-                        struct tpm_slot *ret_slot)
+                        struct tpm_slot *ret_slot, TPMT_PUBLIC *ret_area)
 {
     const TPM2B_SENSITIVE_CREATE sensitive = {0};
     const TPM2B_DATA outside_info = {0};
     const TPML_PCR_SELECTION creation_pcrs = {0};
+    OWN_ESYS TPM2B_PUBLIC *public = NULL;
     ESYS_TR handle;
     TSS2_RC rc = TPM_RUN(Esys_CreatePrimary(tpm->esys, hierarchy, ESYS_TR_PASSWORD, ESYS_TR_NONE,
                                             ESYS_TR_NONE, &sensitive, template, &outside_info,
-                                            &creation_pcrs, &handle, NULL, NULL, NULL, NULL));
+                                            &creation_pcrs, &handle, &public, NULL, NULL, NULL));
 
     if (rc == TSS2_RC_SUCCESS) {
-        *ret_slot = (struct tpm_slot){tpm, handle};
+        *ret_slot = (struct tpm_slot){.tpm = tpm, .handle = handle};
+        *ret_area = public->publicArea;
     }
     return rc;
 }
 
-enum status tpm_primary(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
-                        struct tpm_slot *ret_slot)
+static enum status hierarchy_failed(struct tpm *tpm, ESYS_TR hierarchy, bool is_off)
 {
-    return tpm_status(tpm, "CreatePrimary", tpm_primary_try(tpm, hierarchy, template, ret_slot));
+    tpm_failed(tpm,
+               is_off ? "switch it on in the firmware's setup"
+                      : "clear the TPM in the firmware's setup, which erases all keys in it",
+               "its %s hierarchy %s", hierarchy == ESYS_TR_RH_OWNER ? "owner" : "endorsement",
+               is_off ? "is switched off" : "has a password");
+    return STATUS_DENIED;
+}
+
+enum status tpm_primary(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
+                        struct tpm_slot *ret_slot, TPMT_PUBLIC *ret_area)
+{
+    const TSS2_RC rc = tpm_primary_try(tpm, hierarchy, template, ret_slot, ret_area);
+    const bool is_off = tpm_answer(rc) == TPM2_RC_HIERARCHY;
+
+    return is_off || is_password_refused(tpm_answer(rc)) ? hierarchy_failed(tpm, hierarchy, is_off)
+                                                         : tpm_status(tpm, "CreatePrimary", rc);
 }
 
 enum status tpm_session(struct tpm *tpm, TPM2_SE type, ESYS_TR key, TPMA_SESSION attributes,
@@ -184,7 +228,7 @@ enum status tpm_session(struct tpm *tpm, TPM2_SE type, ESYS_TR key, TPMA_SESSION
     TRY(TPM_CALL(tpm, "StartAuthSession",
                  Esys_StartAuthSession(tpm->esys, key, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
                                        ESYS_TR_NONE, NULL, type, &aes, TPM2_ALG_SHA256, &handle)));
-    session = (struct tpm_slot){tpm, handle};
+    session = (struct tpm_slot){.tpm = tpm, .handle = handle};
     /* It ends when we flush it, not when it was used: one rule for all paths. */
     TRY(TPM_CALL(tpm, "session attributes",
                  Esys_TRSess_SetAttributes(tpm->esys, handle,
@@ -208,14 +252,45 @@ static enum status tpm_startup(struct tpm *tpm)
     return tpm_answer(rc) == TPM2_RC_INITIALIZE ? STATUS_OK : tpm_status(tpm, "Startup", rc);
 }
 
+/* The TPM answers these from its memory, so they show what any command costs. */
+static enum status capability_get(struct tpm *tpm, TPM2_CAP kind, UINT32 first, UINT32 count,
+                                  TPMS_CAPABILITY_DATA **ret_data)
+{
+    const uint64_t start_ms = tpm_clock_ms();
+    const TSS2_RC rc = TPM_RUN(Esys_GetCapability(
+        tpm->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE, kind, first, count, NULL, ret_data));
+    const unsigned elapsed_ms = tpm_elapsed_ms(start_ms);
+
+    if (rc == TSS2_RC_SUCCESS && (!tpm->times.command_ms || elapsed_ms < tpm->times.command_ms)) {
+        tpm->times.command_ms = elapsed_ms;
+    }
+    return tpm_status(tpm, "GetCapability", rc);
+}
+
 enum status tpm_list_handles(struct tpm *tpm, TPM2_HANDLE first, TPML_HANDLE *ret_handles)
 {
     OWN_ESYS TPMS_CAPABILITY_DATA *capability = NULL;
 
-    TRY(TPM_CALL(tpm, "GetCapability",
-                 Esys_GetCapability(tpm->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                    TPM2_CAP_HANDLES, first, HANDLE_COUNT_MAX, NULL, &capability)));
+    TRY(capability_get(tpm, TPM2_CAP_HANDLES, first, HANDLE_COUNT_MAX, &capability));
     *ret_handles = capability->data.handles;
+    return STATUS_OK;
+}
+
+enum status tpm_require_owner(struct tpm *tpm)
+{
+    OWN_ESYS TPMS_CAPABILITY_DATA *capability = NULL;
+
+    TRY(capability_get(tpm, TPM2_CAP_TPM_PROPERTIES, TPM2_PT_PERMANENT, 2, &capability));
+    for (UINT32 i = 0; i < capability->data.tpmProperties.count; i++) {
+        const TPMS_TAGGED_PROPERTY *each = &capability->data.tpmProperties.tpmProperty[i];
+        const bool is_off =
+            each->property == TPM2_PT_STARTUP_CLEAR && !(each->value & TPMA_STARTUP_CLEAR_SHENABLE);
+
+        if (is_off ||
+            (each->property == TPM2_PT_PERMANENT && each->value & TPMA_PERMANENT_OWNERAUTHSET)) {
+            return hierarchy_failed(tpm, ESYS_TR_RH_OWNER, is_off);
+        }
+    }
     return STATUS_OK;
 }
 
@@ -238,9 +313,7 @@ static enum status tpm_check_bank(struct tpm *tpm)
     OWN_ESYS TPMS_CAPABILITY_DATA *capability = NULL;
     const TPML_PCR_SELECTION *banks;
 
-    TRY(TPM_CALL(tpm, "GetCapability",
-                 Esys_GetCapability(tpm->esys, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                    TPM2_CAP_PCRS, 0, 1, NULL, &capability)));
+    TRY(capability_get(tpm, TPM2_CAP_PCRS, 0, 1, &capability));
     banks = &capability->data.assignedPCR;
     for (UINT32 i = 0; i < banks->count; i++) {
         const TPMS_PCR_SELECTION *bank = &banks->pcrSelections[i];
@@ -288,6 +361,7 @@ static enum status tpm_begin(struct tpm *tpm)
 {
     OWN(tpm_slot) struct tpm_slot ak = {0};
     TPM2B_PUBLIC template = template_ak();
+    TPMT_PUBLIC area;
 
     TRY(tpm_reach(tpm));
     TRY(TPM_CALL(tpm, "connect", Esys_Initialize(&tpm->esys, tpm->tcti, NULL)));
@@ -296,9 +370,8 @@ static enum status tpm_begin(struct tpm *tpm)
         TRY(leftovers_flush(tpm));
     }
     TRY(tpm_check_bank(tpm));
-    TRY(tpm_primary(tpm, ESYS_TR_RH_ENDORSEMENT, &template, &ak));
-    tpm->ak = TAKE(ak).handle;
-    return STATUS_OK;
+    TRY(tpm_primary(tpm, ESYS_TR_RH_ENDORSEMENT, &template, &ak, &area));
+    return saved_key_store(&tpm->ak, &ak, &area);
 }
 
 enum status tpm_connect(struct tpm *tpm)
@@ -317,12 +390,9 @@ enum status tpm_connect(struct tpm *tpm)
 
 void tpm_disconnect(struct tpm *tpm)
 {
-    if (tpm->ak != ESYS_TR_NONE) {
-        struct tpm_slot ak = {tpm, tpm->ak};
-
-        tpm->ak = ESYS_TR_NONE;
-        tpm_slot_free(&ak);
-    }
+    Esys_Free(TAKE(tpm->ak.context));
+    Esys_Free(TAKE(tpm->ek.context));
+    tpm->counter = ESYS_TR_NONE;
     /* After a failure there may be more, and nobody behind a raw socket to look after it. */
     if (tpm->esys && tpm->failure[0] && tcti_is_raw(tpm->name)) {
         (void)!leftovers_flush(tpm);
@@ -347,7 +417,7 @@ enum status tpm_new(const char *tcti, struct tpm **ret_tpm)
         return STATUS_NO_MEMORY;
     }
     (void)snprintf(tpm->name, sizeof tpm->name, "%s", tcti);
-    tpm->ak = ESYS_TR_NONE;
+    tpm->counter = ESYS_TR_NONE;
     *ret_tpm = tpm;
     return STATUS_OK;
 }

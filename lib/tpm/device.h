@@ -10,11 +10,22 @@
 
 #include <tss2/tss2_esys.h>
 
+/* See saved_key.h. */
+struct saved_key {
+    TPMS_CONTEXT *context; /* NULL: there is none */
+    TPMT_PUBLIC area;
+};
+
 struct tpm {
     char name[TCTI_SIZE_MAX + 1]; /* what it was opened as */
     TSS2_TCTI_CONTEXT *tcti;      /* NULL while it is not connected */
     ESYS_CONTEXT *esys;
-    ESYS_TR ak; /* ESYS_TR_NONE until it is made */
+    struct saved_key ak, ek;
+    ESYS_TR counter; /* of the state, once it has worked; otherwise ESYS_TR_NONE */
+    bool may_persist;
+    struct tpm_times times;
+    void (*on_answer)(void *argument);
+    void *answer_argument;
     /* What failed first since it was connected; "" while nothing did. */
     char failure[TPM_FAILURE_SIZE];
     const char *hint;
@@ -25,6 +36,12 @@ struct attempt {
     unsigned pause_ms, waited_ms;
 };
 
+/* A monotonic clock, and the time since one of its readings, which is at least 1. */
+uint64_t tpm_clock_ms(void);
+unsigned tpm_elapsed_ms(uint64_t start_ms);
+
+/* Whether the TPM's answer invites another attempt. */
+bool tpm_puts_off(TSS2_RC answer);
 /* Whether to run the command again; sleeps before it says so. */
 bool attempt_again(struct attempt *attempt, TSS2_RC rc);
 
@@ -42,7 +59,7 @@ bool attempt_again(struct attempt *attempt, TSS2_RC rc);
 #define TPM_CALL(tpm, command, call) tpm_status((tpm), (command), TPM_RUN(call))
 
 /* STATUS_OK, STATUS_DENIED for a wrong or missing password, otherwise STATUS_TPM. A failure is kept
- * for tpm_failure(). */
+ * for tpm_failure(). A success runs the callback of tpm_watch(). */
 WARN_UNUSED enum status tpm_status(struct tpm *tpm, const char *command, TSS2_RC rc);
 /* The same for what is no command's answer. hint: static. */
 PRINTF_LIKE(3, 4) void tpm_failed(struct tpm *tpm, const char *hint, const char *format, ...);
@@ -56,6 +73,7 @@ bool tpm_faults_parameter(TSS2_RC rc);
 struct tpm_slot {
     struct tpm *tpm;
     ESYS_TR handle;
+    bool is_persistent; /* It stays in the TPM. */
 };
 /* Flushes it, and leaves none. */
 void tpm_slot_free(struct tpm_slot *slot);
@@ -63,10 +81,11 @@ DEFINE_OWN_VALUE(tpm_slot, tpm_slot_free)
 
 /* Makes a primary key of a hierarchy that has no password. */
 WARN_UNUSED enum status tpm_primary(struct tpm *tpm, ESYS_TR hierarchy,
-                                    const TPM2B_PUBLIC *template, struct tpm_slot *ret_slot);
+                                    const TPM2B_PUBLIC *template, struct tpm_slot *ret_slot,
+                                    TPMT_PUBLIC *ret_area);
 /* The same for a template that the TPM need not take: its answer is the caller's to judge. */
 TSS2_RC tpm_primary_try(struct tpm *tpm, ESYS_TR hierarchy, const TPM2B_PUBLIC *template,
-                        struct tpm_slot *ret_slot);
+                        struct tpm_slot *ret_slot, TPMT_PUBLIC *ret_area);
 /*
  * Starts a session, salted by `key` and able to encrypt with AES-128-CFB in the directions that
  * `attributes` says (TPMA_SESSION_DECRYPT: towards the TPM; TPMA_SESSION_ENCRYPT: from it).

@@ -4,6 +4,7 @@
 #include "lib/attest/ima.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
+#include "lib/tpm/device.h"
 
 #include <errno.h>
 #include <string.h>
@@ -116,6 +117,7 @@ static enum status collect(struct tpm *tpm, const struct tpm_identity *identity,
 {
     OWN(host_evidence) struct host_evidence evidence = {0};
     const uint32_t pcr_mask = request->demand.pcr_mask;
+    const uint64_t start_ms = tpm_clock_ms();
     struct digest pcr10 = {{0}};
     struct tpm_quote_info info;
 
@@ -124,6 +126,7 @@ static enum status collect(struct tpm *tpm, const struct tpm_identity *identity,
      * second, behind which whatever IMA measures waits. */
     TRY(tpm_pcr_read(tpm, pcr_mask, &evidence.pcr_values));
     TRY(tpm_quote(tpm, &request->qualifying, pcr_mask, &evidence.quote, &evidence.signature));
+    tpm->times.quote_ms = tpm_elapsed_ms(start_ms);
     TRY(tpm_quote_info_parse(bytes_view(&evidence.quote), &info));
     TRY(read_logs(request, &evidence, &pcr10));
     if (!values_are_quoted(&evidence, &info) && !pcr10_replay(&evidence, &info, pcr_mask, pcr10)) {

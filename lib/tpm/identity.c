@@ -1,5 +1,6 @@
 #include "lib/attest/ek_certificate.h"
 #include "lib/tpm/nv.h"
+#include "lib/tpm/saved_key.h"
 #include "lib/tpm/templates.h"
 
 #include <string.h>
@@ -59,17 +60,6 @@ static enum status area_describe(const TPMT_PUBLIC *area, struct bytes *ret_publ
     return tpm_public_parse(bytes_view(ret_public), &key) == STATUS_OK
                ? bytes_copy(tpm_name_view(&key.name), ret_name)
                : STATUS_UNSUPPORTED;
-}
-
-static enum status object_describe(struct tpm *tpm, ESYS_TR handle, struct bytes *ret_public,
-                                   struct bytes *ret_name)
-{
-    OWN_ESYS TPM2B_PUBLIC *public = NULL;
-
-    TRY(TPM_CALL(tpm, "ReadPublic",
-                 Esys_ReadPublic(tpm->esys, handle, ESYS_TR_NONE, ESYS_TR_NONE, ESYS_TR_NONE,
-                                 &public, NULL, NULL)));
-    return area_describe(&public->publicArea, ret_public, ret_name);
 }
 
 /* --- templates --- */
@@ -140,19 +130,6 @@ static bool key_of_kind(const struct certificate_list *list, const struct ek_kin
     return false;
 }
 
-/* STATUS_UNSUPPORTED: the TPM makes no such key, or we know none. */
-static enum status ek_make(struct tpm *tpm, const TPM2B_PUBLIC *template, struct tpm_ek *ek)
-{
-    OWN(tpm_slot) struct tpm_slot slot = {0};
-    TSS2_RC rc = tpm_primary_try(tpm, ESYS_TR_RH_ENDORSEMENT, template, &slot);
-
-    if (tpm_faults_parameter(rc)) {
-        return STATUS_UNSUPPORTED;
-    }
-    TRY(tpm_status(tpm, "CreatePrimary", rc));
-    return object_describe(tpm, slot.handle, &ek->public_area, &ek->name);
-}
-
 /* What ek_make() would yield if the RSA key of a certificate is the TPM's. */
 static enum status ek_presume(const TPM2B_PUBLIC *template, const struct tpm_public *key,
                               struct tpm_ek *ek)
@@ -195,6 +172,28 @@ static enum status ek_keep(struct search *search, struct tpm_ek *ek, struct view
     return STATUS_OK;
 }
 
+/* STATUS_UNSUPPORTED: the TPM makes no such key, or we know none. */
+static enum status ek_make(const struct search *search, const struct certificate_list *stored,
+                           const TPM2B_PUBLIC *template, struct tpm_ek *ek)
+{
+    OWN(tpm_slot) struct tpm_slot slot = {0};
+    TPMT_PUBLIC area;
+    const enum status status = ek_find_persistent(search->tpm, template, &slot, &area);
+
+    /* Any program may have put a key there, so only a certificate makes it the right one. */
+    if (status == STATUS_OK && area_describe(&area, &ek->public_area, &ek->name) == STATUS_OK &&
+        (ek_certificate_find(search->given, bytes_view(&ek->public_area)).size > 0 ||
+         ek_certificate_find(stored, bytes_view(&ek->public_area)).size > 0)) {
+        return STATUS_OK;
+    }
+    TRY(status == STATUS_NOT_FOUND ? STATUS_OK : status);
+    tpm_slot_free(&slot);
+    bytes_free(&ek->public_area);
+    bytes_free(&ek->name);
+    TRY(ek_create(search->tpm, template, &slot, &area));
+    return area_describe(&area, &ek->public_area, &ek->name);
+}
+
 static enum status kind_search(struct search *search, const struct ek_kind *kind)
 {
     OWN(certificate_list) struct certificate_list stored = {0};
@@ -220,7 +219,7 @@ static enum status kind_search(struct search *search, const struct ek_kind *kind
         OWN(tpm_ek) struct tpm_ek ek = {.kind = kind->name};
         struct view certificate;
         enum status status =
-            is_presumed ? ek_presume(template, &key, &ek) : ek_make(search->tpm, template, &ek);
+            is_presumed ? ek_presume(template, &key, &ek) : ek_make(search, &stored, template, &ek);
 
         if (status == STATUS_UNSUPPORTED) {
             continue;
@@ -234,6 +233,7 @@ static enum status kind_search(struct search *search, const struct ek_kind *kind
             certificate = ek_certificate_find(&stored, bytes_view(&ek.public_area));
         }
         if (certificate.size > 0) {
+            ek_persist(search->tpm, &ek);
             return ek_keep(search, &ek, certificate, true);
         }
         if (i + 1 == templates.count && data.size > 0) {
@@ -274,15 +274,14 @@ enum status tpm_identity(struct tpm *tpm, const struct certificate_list *given,
                    "it holds no certificate of an endorsement key");
         return STATUS_NOT_FOUND;
     }
-    TRY(object_describe(tpm, tpm->ak, &identity.ak_public, &identity.ak_name));
+    TRY(area_describe(&tpm->ak.area, &identity.ak_public, &identity.ak_name));
     *ret_identity = TAKE(identity);
     return STATUS_OK;
 }
 
 enum status tpm_ak_name(struct tpm *tpm, struct bytes *ret_name)
 {
-    OWN_ESYS TPM2B_NAME *name = NULL;
+    OWN(bytes) struct bytes public_area = {0};
 
-    TRY(TPM_CALL(tpm, "GetName", Esys_TR_GetName(tpm->esys, tpm->ak, &name)));
-    return bytes_copy((struct view){name->name, name->size}, ret_name);
+    return area_describe(&tpm->ak.area, &public_area, ret_name);
 }

@@ -9,6 +9,7 @@ lib_tpm_libtpm_a_SOURCES = \
 	%D%/ima_log_file.c %D%/ima_log_file.h \
 	%D%/nv.c %D%/nv.h \
 	%D%/quote.c \
+	%D%/saved_key.c %D%/saved_key.h \
 	%D%/seal.c \
 	%D%/seal_policy.c %D%/seal_policy.h \
 	%D%/sealed_blob.c %D%/sealed_blob.h \

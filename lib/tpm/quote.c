@@ -1,5 +1,5 @@
 #include "lib/base/log.h"
-#include "lib/tpm/device.h"
+#include "lib/tpm/saved_key.h"
 
 #include <string.h>
 #include <tss2/tss2_mu.h>
@@ -10,6 +10,7 @@ enum status tpm_quote(struct tpm *tpm, const struct digest *qualifying, uint32_t
     const TPMT_SIG_SCHEME scheme_of_key = {.scheme = TPM2_ALG_NULL};
     const TPML_PCR_SELECTION selection = tpm_selection(pcr_mask);
     TPM2B_DATA data = {.size = SHA256_SIZE};
+    OWN(tpm_slot) struct tpm_slot ak = {0};
     OWN_ESYS TPM2B_ATTEST *attest = NULL;
     OWN_ESYS TPMT_SIGNATURE *signature = NULL;
     OWN(bytes) struct bytes attest_bytes = {0};
@@ -17,9 +18,10 @@ enum status tpm_quote(struct tpm *tpm, const struct digest *qualifying, uint32_t
     size_t size = 0;
 
     memcpy(data.buffer, qualifying->bytes, SHA256_SIZE);
+    TRY(saved_key_load(tpm, &tpm->ak, &ak));
     TRY(TPM_CALL(tpm, "Quote",
-                 Esys_Quote(tpm->esys, tpm->ak, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE, &data,
-                            &scheme_of_key, &selection, &attest, &signature)));
+                 Esys_Quote(tpm->esys, ak.handle, ESYS_TR_PASSWORD, ESYS_TR_NONE, ESYS_TR_NONE,
+                            &data, &scheme_of_key, &selection, &attest, &signature)));
     TRY(TPM_CALL(tpm, "marshal",
                  Tss2_MU_TPMT_SIGNATURE_Marshal(signature, marshalled, sizeof marshalled, &size)));
     TRY(bytes_copy((struct view){attest->attestationData, attest->size}, &attest_bytes));

@@ -8,8 +8,9 @@
 static enum status srk_make(struct tpm *tpm, struct tpm_slot *ret_srk)
 {
     TPM2B_PUBLIC template = template_srk();
+    TPMT_PUBLIC area;
 
-    return tpm_primary(tpm, ESYS_TR_RH_OWNER, &template, ret_srk);
+    return tpm_primary(tpm, ESYS_TR_RH_OWNER, &template, ret_srk, &area);
 }
 
 /*
@@ -111,7 +112,7 @@ static enum status sealed_load(struct tpm *tpm, const struct sealed_blob *blob,
         return STATUS_REFUSED;
     }
     TRY(tpm_status(tpm, "Load", rc));
-    *ret_sealed = (struct tpm_slot){tpm, handle};
+    *ret_sealed = (struct tpm_slot){.tpm = tpm, .handle = handle};
     *ret_session = TAKE(session);
     return STATUS_OK;
 }

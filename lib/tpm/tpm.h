@@ -5,15 +5,14 @@
  * Every call blocks, from a millisecond on a software TPM to seconds on a hardware one: call them
  * on a worker thread, never on an event loop. One `struct tpm` is used by one thread at a time.
  *
- * A command that the TPM puts off (TPM_RC_RETRY, YIELDED, TESTING, NV_RATE) is asked again with
- * backoff, for at most TPM_RETRY_MS_MAX. Whatever else fails returns STATUS_TPM, and tpm_failure()
- * has tss2's text for it. After STATUS_TPM the state of the connection is not known (the TPM may
- * have been reset, or be gone): close it and open it again.
+ * A command that the TPM puts off (TPM_RC_RETRY, YIELDED, TESTING, NV_RATE, NV_UNAVAILABLE) is
+ * asked again with backoff, for at most TPM_RETRY_MS_MAX. Whatever else fails returns STATUS_TPM,
+ * and tpm_failure() has tss2's text for it. After STATUS_TPM the state of the connection is not
+ * known (the TPM may have been reset, or be gone): close it and open it again.
  *
  * No call leaves a session or a transient object behind, on any path. Where the TPM's answer to a
  * command that makes one was lost, nobody knows its handle: it goes with the connection, at the
- * latest when the next one is made. While it is open, a `struct tpm` holds one transient object,
- * the attestation key.
+ * latest when the next one is made.
  *
  * Nothing but tss2's own log would be printed by tss2; it is silenced unless the environment says
  * TSS2_LOG.
@@ -28,8 +27,10 @@
 
 enum {
     TPM_RETRY_MS_MAX = 5000,
-    TPM_FAILURE_SIZE = 192,           /* characters of tpm_failure() */
-    TPM_EK_COUNT_MAX = 6,             /* one of each kind */
+    TPM_COMMAND_MS_MAX = 500, /* With slower commands, a registration runs out of time. */
+    TPM_SLOW_EK_MS = 5000,    /* A key that takes this long is worth a write to NV memory. */
+    TPM_FAILURE_SIZE = 192,   /* characters of tpm_failure() */
+    TPM_EK_COUNT_MAX = 6,     /* one of each kind */
     TPM_SEALED_SECRET_SIZE_MAX = 128, /* What a TPM must be able to seal (part 2, MAX_SYM_DATA). */
     /* Of a policy that is as large as can be: 256 values for each of 24 PCRs. */
     TPM_SEALED_BLOB_SIZE_MAX = 200 * 1024,
@@ -67,6 +68,24 @@ bool tpm_is_connected(const struct tpm *tpm);
 const char *tpm_failure(const struct tpm *tpm);
 /* What an administrator can do about it, static; "" when there is no more to say. */
 const char *tpm_failure_hint(const struct tpm *tpm);
+
+/* STATUS_DENIED if the owner hierarchy, which members need, has a password or is switched off. */
+WARN_UNUSED enum status tpm_require_owner(struct tpm *tpm);
+
+/* What the TPM has taken so far, in milliseconds. 0: not measured. */
+struct tpm_times {
+    unsigned command_ms; /* the quickest trivial command */
+    unsigned quote_ms;   /* the latest quote, with its PCR values */
+    unsigned counter_ms; /* the latest increment of a counter */
+    unsigned ek_ms;      /* the latest endorsement key that it made */
+};
+struct tpm_times tpm_times(const struct tpm *tpm);
+
+/* on_answer runs between the commands of a call. It may use the counters, and nothing else. */
+void tpm_watch(struct tpm *tpm, void (*on_answer)(void *argument), void *argument);
+
+/* From now on, an RSA endorsement key that is slow to make is stored in the TPM for good. */
+void tpm_allow_persistence(struct tpm *tpm);
 
 /* An endorsement key (EK). */
 struct tpm_ek {
@@ -179,7 +198,7 @@ WARN_UNUSED enum status tpm_unseal(struct tpm *tpm, struct view blob, struct sec
  * memory. Each raise wears that memory, which stands some ten thousand at least: for rare events.
  * tpm_counter_read(): STATUS_NOT_FOUND while there is none. tpm_counter_raise() makes it first,
  * where there is none; it begins above all that this TPM ever had. STATUS_UNSUPPORTED, logged: the
- * TPM keeps none for us.
+ * TPM keeps none for us. A raise saves one command if ret_value is NULL.
  */
 WARN_UNUSED enum status tpm_counter_read(struct tpm *tpm, uint64_t *ret_value);
 WARN_UNUSED enum status tpm_counter_raise(struct tpm *tpm, uint64_t *ret_value);

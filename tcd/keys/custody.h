@@ -27,7 +27,7 @@ struct custody {
 };
 
 /* What the TPM has to seal a seed, through its troubles. */
-enum { CUSTODY_TIMEOUT_MS = 60 * 1000 };
+enum { CUSTODY_TIMEOUT_MS = 120 * 1000 };
 
 /* Whether the manifest has the seed's perimeter and epoch. A seed is sealed under no other one,
  * because another epoch may allow boots that must never see it. */

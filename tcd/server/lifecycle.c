@@ -87,6 +87,8 @@ enum status lifecycle_open_host(struct tcd *tcd, char *ret_error)
                                            .ek_certificate_path = tcd->config.ek_certificate_path,
                                            .event_log_path = tcd->config.event_log_path,
                                            .ima_log_path = tcd->config.ima_log_path,
+                                           .is_closed = tcd->drive != NULL,
+                                           .needs_owner = true,
                                            .on_reset = on_tpm_reset,
                                            .reset_argument = tcd},
                      &tcd->host, ret_error);

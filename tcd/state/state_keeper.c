@@ -111,8 +111,8 @@ static void raise_begin(struct state_keeper *keeper)
     keeper->is_raising = true;
     keeper->raised_ms = time_boot_ms();
     keeper->raised_term = keeper->term;
-    status = host_send(keeper->host, &(struct host_work){.run = raise_number, .argument = keeper},
-                       raised, keeper);
+    status = host_send_urgent(
+        keeper->host, &(struct host_work){.run = raise_number, .argument = keeper}, raised, keeper);
     if (status != STATUS_OK && keeper->anchor) {
         keeper->has_failed = true;
     } else if (status != STATUS_OK) {
@@ -154,8 +154,9 @@ static bool is_late(const struct waiting *waiting, uint64_t now_ms)
 void state_keeper_tick(struct state_keeper *keeper, uint64_t term, uint64_t now_ms)
 {
     uint64_t since_ms = now_ms - keeper->raised_ms;
-    bool is_due =
-        since_ms >= PAUSE_MAX_MS || (term != keeper->raised_term && since_ms >= ELECTION_PAUSE_MS);
+    /* A closed member raises the number in the election itself. */
+    bool follows_election = !keeper->anchor && term != keeper->raised_term;
+    bool is_due = since_ms >= (follows_election ? ELECTION_PAUSE_MS : PAUSE_MAX_MS);
 
     keeper->term = term;
     if (!keeper->anchor && (keeper->running || keeper->next) &&

@@ -66,7 +66,7 @@ enum status state_number_raise(const struct state_number_store *store)
     }
     TRY(status);
     TRY(store->write_folder(store->context, number + 1));
-    return store->raise_tpm(store->context, &number);
+    return store->raise_tpm(store->context, NULL);
 }
 
 /* --- in the folder and in the TPM --- */

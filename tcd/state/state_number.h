@@ -19,7 +19,7 @@ struct state_number_store {
     enum status (*read_folder)(void *context, uint64_t *ret_number);
     enum status (*write_folder)(void *context, uint64_t number); /* whole, and durably */
     enum status (*read_tpm)(void *context, uint64_t *ret_number);
-    enum status (*raise_tpm)(void *context, uint64_t *ret_number);
+    enum status (*raise_tpm)(void *context, uint64_t *ret_number); /* which may be NULL */
     void *context;
 };
 

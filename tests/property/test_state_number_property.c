@@ -105,7 +105,10 @@ static enum status raise_tpm(void *context, uint64_t *ret_number)
     const struct place *place = context;
 
     TRY(interrupted(place));
-    *ret_number = ++place->member->tpm;
+    place->member->tpm++;
+    if (ret_number) {
+        *ret_number = place->member->tpm;
+    }
     return interrupted(place);
 }
 

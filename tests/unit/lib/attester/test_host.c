@@ -228,7 +228,7 @@ TEST(thousands_of_quotes_with_failures_leave_nothing_behind)
         } else {
             quote(fixture);
         }
-        /* Whatever went wrong is over: there is the attestation key, and nothing more. */
+        /* Whatever went wrong is over: nothing stays loaded. */
         if (i % LOOK_EVERY == 0 && i % DISTURBED_EVERY > CREDENTIAL_EVERY) {
             hits += tpm_relay_disturbed(fixture->relay) > 0;
             tpm_relay_disturb(fixture->relay, RELAY_ANY, RELAY_ANSWERS, 0, 0, 0);
@@ -236,7 +236,7 @@ TEST(thousands_of_quotes_with_failures_leave_nothing_behind)
             tpm_relay_look(fixture->relay);
             quote(fixture);
             content = tpm_relay_seen(fixture->relay);
-            assert_int_equal(content.objects, 1);
+            assert_int_equal(content.objects, 0);
             assert_int_equal(content.sessions, 0);
         }
     }
@@ -524,6 +524,65 @@ TEST(work_of_a_caller_is_begun_again_after_a_trouble)
     swtpm_start(tpm_relay_swtpm(fixture->relay));
     wait_for(fixture, &errand.is_freed);
     assert_int_equal(errand.runs, 2);
+}
+
+struct overtaking {
+    _Atomic bool is_raised;
+    bool is_long_done, is_urgent_done;
+};
+
+/* It ends only if it lets the urgent errand pass. */
+static enum status long_run(void *argument, struct tpm *tpm)
+{
+    const struct overtaking *overtaking = argument;
+    const uint64_t end_ms = time_boot_ms() + PATIENCE_MS / 2;
+    struct tpm_boot boot;
+
+    while (!overtaking->is_raised) {
+        TRY(time_boot_ms() < end_ms ? tpm_boot(tpm, &boot) : STATUS_TIMEOUT);
+    }
+    return STATUS_OK;
+}
+
+static enum status urgent_run(void *argument, struct tpm *tpm)
+{
+    struct overtaking *overtaking = argument;
+
+    TRY(tpm_counter_raise(tpm, NULL));
+    overtaking->is_raised = true;
+    return STATUS_OK;
+}
+
+static void flag_set(void *argument, struct host_report *report)
+{
+    assert_ok(report->status);
+    *(bool *)argument = true;
+}
+
+TEST(an_urgent_errand_passes_a_long_one)
+{
+    struct fixture *fixture = *state;
+    struct overtaking overtaking = {0};
+
+    assert_ok(host_send(fixture->host, &(struct host_work){long_run, NULL, &overtaking}, flag_set,
+                        &overtaking.is_long_done));
+    assert_ok(host_send_urgent(fixture->host, &(struct host_work){urgent_run, NULL, &overtaking},
+                               flag_set, &overtaking.is_urgent_done));
+    wait_for(fixture, &overtaking.is_urgent_done);
+    wait_for(fixture, &overtaking.is_long_done);
+}
+
+TEST(an_urgent_errand_is_repeated_after_a_trouble)
+{
+    struct fixture *fixture = *state;
+    struct overtaking overtaking = {0};
+
+    tpm_relay_disturb(fixture->relay, RELAY_NV_INCREMENT, RELAY_HANGS_UP, 0, 0, 1);
+    assert_ok(host_send_urgent(fixture->host, &(struct host_work){urgent_run, NULL, &overtaking},
+                               flag_set, &overtaking.is_urgent_done));
+    wait_for(fixture, &overtaking.is_urgent_done);
+    assert_int_equal(tpm_relay_disturbed(fixture->relay), 1);
+    assert_true(overtaking.is_raised);
 }
 
 struct failing_task {

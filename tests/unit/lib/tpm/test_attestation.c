@@ -169,7 +169,7 @@ static void a_credential_for_another_name_does_not_open(void **state)
                                           bytes_view(&secret), &opened),
                   STATUS_REFUSED);
     assert_ok(tpm_count_handles(fixture->tpm, &objects, &sessions));
-    assert_int_equal(objects, 1);
+    assert_int_equal(objects, 0);
     assert_int_equal(sessions, 0);
 }
 
@@ -241,6 +241,46 @@ static void the_certificate_is_for_the_key(void **state)
     assert_true(view_equal(tpm_name_view(&fixture->ek.name), bytes_view(&fixture->key->name)));
     assert_true(
         view_equal(tpm_name_view(&fixture->ak.name), bytes_view(&fixture->identity.ak_name)));
+}
+
+static void activate(struct fixture *fixture)
+{
+    OWN(bytes) struct bytes blob = {0};
+    OWN(bytes) struct bytes secret = {0};
+    OWN(secret) struct secret opened = {0};
+
+    assert_ok(credential_make(&fixture->ek, &fixture->ak.name, digest_view(&credential),
+                              VIEW_OF_ARRAY(entropy), &blob, &secret));
+    assert_ok(tpm_activate_credential(fixture->tpm, fixture->key, bytes_view(&blob),
+                                      bytes_view(&secret), &opened));
+}
+
+static void tools_run(struct fixture *fixture, const char *script)
+{
+    char command[8 * SWTPM_PATH_SIZE];
+
+    fixture_close(fixture);
+    (void)snprintf(command, sizeof command, "cd %s && export TPM2TOOLS_TCTI=%s && %s",
+                   fixture->folder, fixture->swtpm.tcti, script);
+    assert_int_equal(system(command), 0);
+    fixture_open(fixture);
+}
+
+/* Only its RSA key has a certificate, so the time of a key tells whether that one was made. */
+TEST_WITH(the_persistent_key_is_used_only_if_it_is_the_certified_one, setup_rsa, teardown)
+{
+    struct fixture *fixture = *state;
+
+    tools_run(fixture, "tpm2_nvundefine -Q -C p 0x1c00016");
+    activate(fixture);
+    assert_int_equal(tpm_times(fixture->tpm).ek_ms, 0);
+    tools_run(fixture, "tpm2_evictcontrol -Q -c 0x81010001 && "
+                       "tpm2_createprimary -Q -C o -G rsa2048:aes128cfb -c other -a "
+                       "'fixedtpm|fixedparent|sensitivedataorigin|adminwithpolicy|restricted|"
+                       "decrypt' && tpm2_evictcontrol -Q -c other 0x81010001");
+    assert_true(tpm_times(fixture->tpm).ek_ms > 0);
+    the_certificate_is_for_the_key(state);
+    activate(fixture);
 }
 
 #define WITH(kind, test)                                                                           \

@@ -66,6 +66,21 @@ TEST(a_command_that_is_put_off_is_asked_again)
     assert_string_equal(tpm_failure(tpm), "");
 }
 
+TEST(a_counter_waits_for_nv_memory_that_is_unavailable)
+{
+    struct fixture *fixture = *state;
+    OWN(tpm) struct tpm *tpm = NULL;
+    uint64_t before, after;
+
+    assert_ok(tpm_open(tpm_relay_tcti(fixture->relay), &tpm));
+    assert_ok(tpm_counter_raise(tpm, &before));
+    tpm_relay_disturb(fixture->relay, RELAY_NV_INCREMENT, RELAY_ANSWERS, RELAY_NV_UNAVAILABLE, 0,
+                      3);
+    assert_ok(tpm_counter_raise(tpm, &after));
+    assert_int_equal(tpm_relay_disturbed(fixture->relay), 3);
+    assert_int_equal(after, before + 1);
+}
+
 TEST(a_failure_is_not_asked_again)
 {
     struct fixture *fixture = *state;
@@ -146,7 +161,7 @@ TEST(nothing_is_left_by_a_tpm_whose_answer_was_lost)
     assert_ok(tpm_open(tpm_relay_tcti(relay), &tpm));
     tpm_relay_look(relay);
     assert_ok(quote(tpm));
-    assert_int_equal(tpm_relay_seen(relay).objects, 1);
+    assert_int_equal(tpm_relay_seen(relay).objects, 0);
     tpm_close(tpm);
     content = tpm_relay_content(relay);
     assert_int_equal(content.objects, 0);

@@ -2,6 +2,8 @@
  * test_attestation.c. */
 #include "lib/tpm/tpm.h"
 
+#include "lib/tpm/saved_key.h"
+
 #include "tests/support/base/test.h"
 #include "tests/support/tpm/swtpm.h"
 
@@ -64,7 +66,7 @@ static void assert_no_leak(struct tpm *tpm)
     unsigned objects, sessions;
 
     assert_ok(tpm_count_handles(tpm, &objects, &sessions));
-    assert_int_equal(objects, 1);
+    assert_int_equal(objects, 0);
     assert_int_equal(sessions, 0);
 }
 
@@ -489,9 +491,11 @@ TEST_WITH(what_dead_programs_left_is_flushed, setup, teardown)
         int status;
 
         if (pid == 0) {
+            struct tpm_slot slot;
             struct tpm *tpm;
 
-            _exit(tpm_open(fixture->swtpm.tcti, &tpm) == STATUS_OK ? 0 : 1);
+            _exit(tpm_open(fixture->swtpm.tcti, &tpm) != STATUS_OK ||
+                  saved_key_load(tpm, &tpm->ak, &slot) != STATUS_OK);
         }
         assert_int_equal(waitpid(pid, &status, 0), pid);
         assert_int_equal(status, 0);
