@@ -1,13 +1,26 @@
 /*
  * Between libraft and the network, so that the first member who misses the leader can win the
  * election. Who may vote for whom stays libraft's decision.
+ *
+ * Invariants (ADR 210). A closed member's vote costs a write to its TPM, which is slow and wears.
+ * - Nobody hears of a vote before it is kept.
+ * - Each new term needs a new pre-vote, so a member without a majority writes nothing.
+ * - While its vote is being kept, a member neither starts another election nor supports one.
+ * - Each vote that brings no leader makes the member wait longer for the result of the next.
  */
 #include "tcd/replication/replica_internal.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
+
+enum { PATIENCE_DOUBLINGS_MAX = 5 };
 
 void replica_deliver(struct replica *replica, struct raft_message *message)
 {
+    if (replica->held_vote && message->type == RAFT_REQUEST_VOTE &&
+        message->request_vote.pre_vote) {
+        return;
+    }
     raft_inbox_deliver(&replica->raft, message, replica_is_awake(replica));
 }
 
@@ -27,11 +40,33 @@ static void on_message(struct raft_io *io, struct raft_message *message)
     }
 }
 
-static int start_watch(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb on_tick,
+static void on_tick(struct raft_io *io)
+{
+    struct replica *replica = replica_of(io);
+    struct election *election = &replica->election;
+    struct raft *raft = &replica->raft;
+    const raft_time now = io->time(io);
+
+    if (raft->state == RAFT_LEADER || replica->inbox.leader_heard_at > election->voted_at) {
+        *election = (struct election){0};
+    } else if (replica->held_vote || now < election->patient_until) {
+        raft->election_timer_start = now;
+    }
+    /* libraft holds a pre-vote only before a candidate's first term. */
+    if (raft->state == RAFT_CANDIDATE &&
+        now >= raft->election_timer_start + raft->candidate_state.randomized_election_timeout) {
+        raft->candidate_state.in_pre_vote = true;
+        raft->candidate_state.disrupt_leader = false;
+    }
+    replica->raft_tick(io);
+}
+
+static int start_watch(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb raft_tick,
                        raft_io_recv_cb on_received)
 {
     struct replica *replica = replica_of(io);
 
+    replica->raft_tick = raft_tick;
     replica->inbox.on_message = on_received;
     return replica->inner.start(io, tick_ms, on_tick, on_message);
 }
@@ -99,6 +134,22 @@ static void ballots_release(struct ballot *ballots, bool may_send)
     }
 }
 
+/* The others' TPMs may be slower than this one, or busy. libraft's own timeout comes on top. */
+static void patience_begin(struct replica *replica)
+{
+    struct election *election = &replica->election;
+    const raft_time now = replica->io.time(&replica->io), timeout = replica->raft.election_timeout;
+    const raft_time backoff = (timeout << MIN(election->votes, PATIENCE_DOUBLINGS_MAX)) - timeout;
+
+    if (election->voted_at == 0) {
+        return; /* There is a leader already. */
+    }
+    election->votes++;
+    election->patient_until =
+        now + MIN(2 * (now - election->voted_at) + backoff, timeout << PATIENCE_DOUBLINGS_MAX);
+    replica->raft.election_timer_start = now;
+}
+
 static void on_vote_kept(void *argument)
 {
     struct held_vote *vote = argument;
@@ -106,10 +157,7 @@ static void on_vote_kept(void *argument)
     if (vote->replica) {
         vote->replica->held_vote = NULL;
         vote->replica->kept_vote_term = vote->term;
-        /* The voters need the whole timeout for their own TPMs. */
-        if (vote->replica->raft.state == RAFT_CANDIDATE) {
-            vote->replica->raft.election_timer_start = vote->replica->io.time(&vote->replica->io);
-        }
+        patience_begin(vote->replica);
         ballots_release(vote->ballots, true);
     }
     free(vote);
@@ -142,6 +190,7 @@ static void ballot_hold(struct replica *replica, struct ballot *ballot)
     }
     *vote = (struct held_vote){.replica = replica, .term = term, .ballots = ballot};
     replica->held_vote = vote;
+    replica->election.voted_at = replica->io.time(&replica->io);
     replica->config.memory.keep(replica->config.memory.argument, on_vote_kept, vote);
 }
 

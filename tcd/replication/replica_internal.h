@@ -53,6 +53,12 @@ struct transfer {
     void *argument;
 };
 
+/* All zeroes unless this member has voted and has not heard of a leader since. */
+struct election {
+    unsigned votes;                    /* that were kept */
+    raft_time voted_at, patient_until; /* of the latest */
+};
+
 /* What a leader knows about how a follower keeps up. */
 struct follower {
     uint64_t raft_id, term;
@@ -147,6 +153,8 @@ struct replica {
     struct raft_inbox inbox;
     struct held_vote *held_vote; /* NULL: no vote is waiting for replica_memory */
     uint64_t kept_vote_term;
+    struct election election;
+    raft_io_tick_cb raft_tick;
     int (*send_other)(struct raft_io *io, struct raft_io_send *request,
                       const struct raft_message *message, raft_io_send_cb done);
 

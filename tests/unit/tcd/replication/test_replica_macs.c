@@ -457,6 +457,58 @@ TEST(a_vote_is_sent_only_when_it_can_no_longer_be_forgotten)
     fixture_free(member.fixture);
 }
 
+/* As if the longest timeout had passed. */
+static void timeout_pass(struct replica *replica)
+{
+    const raft_time before = replica->raft.io->time(replica->raft.io);
+
+    replica->raft.election_timer_start = before - 2 * (raft_time)NO_ELECTION_MS;
+    while (replica->raft.election_timer_start < before ||
+           replica->raft.election_timer_start > replica->raft.io->time(replica->raft.io)) {
+        (void)uv_run(replica->config.loop, UV_RUN_ONCE);
+    }
+}
+
+TEST(an_election_that_fails_keeps_only_one_vote)
+{
+    const struct raft_message pre_vote = {.type = RAFT_REQUEST_VOTE,
+                                          .request_vote = {.term = 3,
+                                                           .candidate_id = 2,
+                                                           .last_log_index = 2,
+                                                           .last_log_term = 1,
+                                                           .pre_vote = true}};
+    struct closed member;
+    OWN(saved) struct saved log = follower_start(&member, 1);
+    struct replica *replica = member.fixture->replica;
+
+    assert_int_equal(log.paths.gl_pathc, 1);
+    member.is_tpm_slow = true;
+    deliver(&member, (struct raft_message){
+                         .type = RAFT_APPEND_ENTRIES,
+                         .append_entries = {.term = 1, .prev_log_index = 2, .prev_log_term = 1}});
+    deliver(&member, (struct raft_message){
+                         .type = RAFT_TIMEOUT_NOW,
+                         .timeout_now = {.term = 1, .last_log_index = 2, .last_log_term = 1}});
+    /* While the TPM works, it neither supports another election nor gives up its own. */
+    votes_sent = 0;
+    deliver(&member, pre_vote);
+    assert_int_equal(votes_sent, 0);
+    timeout_pass(replica);
+    assert_false(replica->raft.candidate_state.in_pre_vote);
+    TAKE(member.kept)(member.kept_argument);
+    deliver(&member, pre_vote);
+    assert_int_equal(votes_sent, 1);
+    /* Nobody answers. */
+    replica->election.patient_until = 0;
+    for (unsigned i = 0; i < 3; i++) {
+        timeout_pass(replica);
+    }
+    assert_int_equal(replica_term(replica), 2);
+    assert_true(!member.kept);
+    votes_sent = 0;
+    fixture_free(member.fixture);
+}
+
 TEST(a_candidate_does_not_spend_its_timeout_on_its_own_tpm)
 {
     struct closed member;
