@@ -1,6 +1,7 @@
 # tccpctl: a table of commands a noun; what asks a member goes through lib/client.
 bin_PROGRAMS += cli/tccpctl
-LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a $(LINK_SETTINGS) $(P11_KIT_LIBS)
+LINK_CLI = cli/libcli.a lib/checkup/libcheckup.a lib/attester/libattester.a lib/tpm/libtpm.a $(LINK_SETTINGS) \
+	$(P11_KIT_LIBS) $(TSS2_LIBS)
 noinst_LIBRARIES += cli/libcli.a
 cli_libcli_a_SOURCES = \
 	%D%/apply/apply_owners.c %D%/apply/apply_owners.h \

@@ -153,6 +153,9 @@ static void membership_check(struct checkup *checkup, const struct config *confi
     const struct manifest *manifest;
     bool is_cut_off;
 
+    if (has_tpm) {
+        checkup_tpm_owner(checkup, source->tcti, tpm, true);
+    }
     if (!configured) {
         return;
     }

@@ -64,6 +64,10 @@ static void facts_fill(const struct host_facts *facts, Tccp__HostState *state)
     state->serving = host_facts_show_service(facts);
     state->registration = facts->history.registration;
     state->sealed_manifest = facts->history.sealed_manifest;
+    state->tpm_command_ms = facts->history.tpm_times.command_ms;
+    state->tpm_quote_ms = facts->history.tpm_times.quote_ms;
+    state->tpm_counter_ms = facts->history.tpm_times.counter_ms;
+    state->tpm_ek_ms = facts->history.tpm_times.ek_ms;
 }
 
 static char **lines_list(struct inventory_list *list, char **pointers, size_t *ret_count)

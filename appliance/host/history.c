@@ -57,6 +57,7 @@ void service_history_clear(struct service_history *history)
 {
     *history = (struct service_history){.registration = history->registration,
                                         .sealed_manifest = history->sealed_manifest,
+                                        .tpm_times = history->tpm_times,
                                         .qemu = history->qemu,
                                         .drive_error = history->drive_error};
 }
@@ -165,6 +166,20 @@ static void on_tpm(struct service_history *history, const struct log_line *line)
     history->tpm_error = field(line, "reason");
 }
 
+/* A service that has just started has not measured everything again. */
+static void time_note(const struct log_line *line, const char *key, unsigned *time_ms)
+{
+    *time_ms = (unsigned)strtoul(field(line, key).text, NULL, 10) ?: *time_ms;
+}
+
+static void on_tpm_times(struct service_history *history, const struct log_line *line)
+{
+    time_note(line, "command_ms", &history->tpm_times.command_ms);
+    time_note(line, "quote_ms", &history->tpm_times.quote_ms);
+    time_note(line, "counter_ms", &history->tpm_times.counter_ms);
+    time_note(line, "ek_ms", &history->tpm_times.ek_ms);
+}
+
 /* The event drive-works has no error. */
 static void on_drive(struct service_history *history, const struct log_line *line)
 {
@@ -200,6 +215,7 @@ static const struct {
     {"halted", on_halted},
     {"tpm-unavailable", on_tpm},
     {"tpm-available", on_tpm},
+    {"tpm-times", on_tpm_times},
     {"drive-failed", on_drive},
     {"drive-works", on_drive},
     {"seed-current", on_sealed},

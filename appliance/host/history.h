@@ -4,6 +4,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/refusal.h"
+#include "lib/tpm/tpm.h"
 
 struct logged_text {
     char text[400];
@@ -14,6 +15,7 @@ struct logged_text {
 struct service_history {
     uint64_t registration; /* That of the agent under the launcher, or 0. */
     uint64_t sealed_manifest;
+    struct tpm_times tpm_times;
     enum refusal_code refusal;
     uint64_t refusal_s;
     struct logged_text refusal_detail, unreachable, volume_error, tpm_error, failure;

@@ -227,6 +227,7 @@ static enum exit_code cluster_bootstrap(struct cli *cli)
 {
     const char *endorsement = option_value(cli, "endorsement");
 
+    option_wait_for_tpm(cli);
     return endorsement ? bootstrap_complete(cli, endorsement) : bootstrap_begin(cli);
 }
 

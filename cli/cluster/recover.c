@@ -191,6 +191,7 @@ enum exit_code cluster_recover(struct cli *cli)
 {
     const char *order = option_value(cli, "order"), *out = option_value(cli, "out");
 
+    option_wait_for_tpm(cli);
     if (order && out) {
         return report_usage(cli, "--out and --order exclude each other: --out writes the request, "
                                  "and --order applies the answer");

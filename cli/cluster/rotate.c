@@ -426,6 +426,7 @@ enum exit_code cluster_rotate(struct cli *cli)
     OWN(rotate) struct rotate rotate = {.cli = cli, .step = TCCP__ROTATION_STEP__INIT};
     const char *to = option_value(cli, "to");
 
+    option_wait_for_tpm(cli);
     if (option_value(cli, "endorsement") && option_value(cli, "out")) {
         return report_usage(cli, "--out belongs to the first run, and --endorsement to the second");
     }

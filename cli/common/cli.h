@@ -114,6 +114,8 @@ const char *option_value_at(const struct cli *cli, const char *name, size_t inde
 size_t option_values(const struct cli *cli, const char *name,
                      const char *ret_values[OPTION_COUNT_MAX]);
 bool option_is_set(const struct cli *cli, const char *name);
+/* Lengthens the default of --timeout, for a command that waits for many steps of a TPM. */
+void option_wait_for_tpm(struct cli *cli);
 
 /* These report what is wrong as an error of usage. `what`: "--name", "the note". */
 #define typed_check(cli, ...) client_check_typed(&(cli)->client, __VA_ARGS__)

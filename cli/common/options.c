@@ -41,6 +41,15 @@ size_t option_values(const struct cli *cli, const char *name,
     return count;
 }
 
+void option_wait_for_tpm(struct cli *cli)
+{
+    enum { TPM_TIMEOUT_S = 120 };
+
+    if (!option_is_set(cli, "timeout")) {
+        cli->client.timeout_s = TPM_TIMEOUT_S;
+    }
+}
+
 bool option_is_set(const struct cli *cli, const char *name)
 {
     const struct spec_text given = spec_text_of_options(cli);

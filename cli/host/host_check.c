@@ -8,6 +8,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
+#include "lib/checkup/machine.h"
 #include "lib/client/base/files.h"
 
 #include <glob.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #define EVENT_LOG_PATH "/sys/kernel/security/tpm0/binary_bios_measurements"
+#define TPM_DEVICE_PATH "/dev/tpmrm0"
 #define MEMORY_OVERWRITE_PATH                                                                      \
     "/sys/firmware/efi/efivars/MemoryOverwriteRequestControl-e20939be-32d4-41be-a150-897f85d49829"
 
@@ -88,6 +90,35 @@ static void hardware_check(struct checkup *checkup)
     drives_check(checkup);
 }
 
+static void tpm_check(struct checkup *checkup, const char *tcti)
+{
+    const struct inspection_source source = {.tcti = tcti ? tcti : "device:" TPM_DEVICE_PATH};
+    OWN(tpm) struct tpm *tpm = NULL;
+    OWN(tpm_identity) struct tpm_identity identity = {0};
+    char error[INSPECTION_ERROR_SIZE] = "";
+    enum status status;
+
+    if (!tcti && !file_exists(TPM_DEVICE_PATH)) {
+        checkup_warning(checkup, "tpm-not-examined", "there is no " TPM_DEVICE_PATH,
+                        "make sure that the TPM is of version 2.0, and name it with --tcti");
+        return;
+    }
+    if (!checkup_tpm_connect(checkup, source.tcti, &tpm)) {
+        return;
+    }
+    checkup_tpm_owner(checkup, source.tcti, tpm, true);
+    status = inspection_identify(&source, tpm, &identity, error);
+    if (status == STATUS_NOT_FOUND) {
+        checkup_warning(checkup, "tpm-no-certificate",
+                        "the TPM holds no certificate of an endorsement key, which a host needs",
+                        "download it with `tpm2_getekcertificate -o FILE` on this server, and name "
+                        "FILE as the host's `ek-certificate`");
+    } else if (status != STATUS_OK) {
+        checkup_error(checkup, "tpm-unusable", error, "see docs/operate/tpms.md");
+    }
+    checkup_tpm_key_time(checkup, tpm);
+}
+
 /* Returns whether the machine has an event log. */
 static bool platform_check(struct checkup *checkup)
 {
@@ -123,6 +154,7 @@ static enum exit_code machine_check(const struct cli *cli, struct checkup *check
         CLI_TRY(file_load(&cli->client, EVENT_LOG_PATH, EVENT_LOG_SIZE_MAX, &log));
         firmware_check(checkup, bytes_view(&log), &pcrs, path);
         inventory_boot_write(bytes_view(&log), digests);
+        tpm_check(checkup, option_value(cli, "tcti"));
     }
     hardware_check(checkup);
     return EXIT_DONE;
@@ -179,7 +211,7 @@ static enum exit_code verdict_print(const struct cli *cli, const struct faults *
     }
     (void)puts(faults->checkup.has_error ? "This server cannot be a closed host as it is."
                : has_only_log ? "This firmware can start a closed host. The log does not show the "
-                                "IOMMU or the drives."
+                                "TPM's condition, the IOMMU or the drives."
                               : "This server can be a closed host.");
     return output_end(cli);
 }

@@ -15,6 +15,10 @@ OPTIONS(status_options) = {
     {"check", 0, NULL, "exit with status 2 unless the code is \"ok\""},
     OPTIONS_END,
 };
+OPTIONS(check_options) = {
+    {"tcti", 0, "TCTI", "the TPM to examine (default: device:/dev/tpmrm0)"},
+    OPTIONS_END,
+};
 OPTIONS(log_options) = {
     {"follow", 'f', NULL, "keep printing new lines, also after a reboot"},
     OPTIONS_END,
@@ -43,7 +47,8 @@ OPTIONS(reboot_options) = {
 const struct cli_command host_commands[] = {
     {"host", "check", "[LOG]", 0, 1, "say whether a server can be a closed host",
      "Without LOG, the command examines the machine on which it runs. Run it as root in the "
-     "server's present Linux or in a rescue system. It changes nothing.\n"
+     "server's present Linux or in a rescue system. It changes nothing, and can take minutes with "
+     "a slow TPM.\n"
      "LOG is a copy of that machine's /sys/kernel/security/tpm0/binary_bios_measurements, or a "
      "directory of evidence. Then only what the firmware has measured is checked.\n"
      "Each finding comes with its fix. The exit status is 1 if one of them is an error. The "
@@ -52,7 +57,7 @@ const struct cli_command host_commands[] = {
      "approve.\n"
      "Example:\n"
      "  sudo tccpctl host check",
-     NULL, host_check_run},
+     check_options, host_check_run},
     {"host", "image", "FILE", 1, 1, "make the drive image of a closed host",
      "FILE is the signed node.efi or member.efi. The command works offline and needs no root. It "
      "gives the host a new key, and remembers that key and the host's address under the host's "

@@ -14,6 +14,12 @@ static bool is_well(const struct host_client *host)
     return strcmp(host->state->code, "ok") == 0;
 }
 
+/* answer_value() would round it to seconds. */
+static void time_set(struct value *object, const char *key, unsigned time_ms)
+{
+    value_set(object, key, time_ms > 0 ? value_number(time_ms) : value_null());
+}
+
 enum exit_code host_status_run(struct cli *cli)
 {
     static const struct answer_rule rules[] = {
@@ -25,6 +31,10 @@ enum exit_code host_status_run(struct cli *cli)
         {"mirror", .show = SHOW_OR_NULL},
         {"registration", .show = SHOW_OR_NULL},
         {"sealed_manifest", .show = SHOW_OR_NULL},
+        {"tpm_command_ms", .show = SHOW_NEVER},
+        {"tpm_quote_ms", .show = SHOW_NEVER},
+        {"tpm_counter_ms", .show = SHOW_NEVER},
+        {"tpm_ek_ms", .show = SHOW_NEVER},
         {0},
     };
     static const struct column columns[] = {
@@ -51,6 +61,8 @@ enum exit_code host_status_run(struct cli *cli)
         {"ERRORS", "errors", 0},
         {"VOLUME MOUNTED", "volume_mounted", 0},
         {"VOLUME FREE", "volume_free", COLUMN_BYTES},
+        {"TPM COMMAND (MS)", "tpm_command_ms", COLUMN_WIDE},
+        {"TPM QUOTE (MS)", "tpm_quote_ms", COLUMN_WIDE},
         {"REBOOT NEEDED", "reboot_needed", 0},
         {NULL, NULL, 0},
     };
@@ -64,6 +76,10 @@ enum exit_code host_status_run(struct cli *cli)
         CLI_TRY(host_client_poll(&host));
     }
     object = answer_value(&host.state->base, rules);
+    time_set(object, "tpm_command_ms", host.state->tpm_command_ms);
+    time_set(object, "tpm_quote_ms", host.state->tpm_quote_ms);
+    time_set(object, "tpm_counter_ms", host.state->tpm_counter_ms);
+    time_set(object, "tpm_ek_ms", host.state->tpm_ek_ms);
     CLI_TRY(output_object(cli, object, columns));
     return checks && !is_well(&host)
                ? report(cli, EXIT_NOT_READY, "", "%s: %s", host.name, host.state->text)
@@ -121,6 +137,7 @@ enum exit_code host_identity_run(struct cli *cli)
     struct reader reader;
 
     CLI_TRY(host_client_open(&host, cli, argument_at(cli, 0), NULL));
+    option_wait_for_tpm(cli);
     CLI_TRY(host_client_ask(&host, &question, &reply));
     /* The entry's first line has only a placeholder for the name. */
     reader = reader_of(made_printable(reply->data));
@@ -142,6 +159,7 @@ enum exit_code host_evidence_run(struct cli *cli)
 
     CLI_TRY(evidence_folder_check_new(cli, directory));
     CLI_TRY(host_client_open(&host, cli, argument_at(cli, 0), NULL));
+    option_wait_for_tpm(cli);
     CLI_TRY(host_client_evidence(&host, &evidence));
     CLI_TRY(evidence_folder_store(cli, directory, &evidence));
     value_set_string(object, "name", host.name);

@@ -61,6 +61,55 @@ void checkup_kernel(struct checkup *checkup, const struct inspection_source *sou
     }
 }
 
+static const char unusable_fix[] =
+    "check the settings tcti and ek-certificate, and see docs/operate/tpms.md";
+static const char password_fix[] = "see \"Passwords\" in docs/operate/tpms.md";
+
+bool checkup_tpm_connect(struct checkup *checkup, const char *tcti, struct tpm **ret_tpm)
+{
+    char error[INSPECTION_ERROR_SIZE] = "";
+    const enum status status = inspection_connect(tcti, ret_tpm, error);
+
+    if (status == STATUS_DENIED) {
+        checkup_error(checkup, "tpm-password", error, password_fix);
+    } else if (status != STATUS_OK) {
+        checkup_error(checkup, "tpm-unusable", error, unusable_fix);
+    } else if (tpm_times(*ret_tpm).command_ms > TPM_COMMAND_MS_MAX) {
+        checkup_error(checkup, "tpm-slow",
+                      CHECKUP_TEXT("the TPM takes %u ms for a trivial command, and the limit is %d",
+                                   tpm_times(*ret_tpm).command_ms, TPM_COMMAND_MS_MAX),
+                      "stop other programs that use it, update its firmware, or use another TPM");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+void checkup_tpm_owner(struct checkup *checkup, const char *tcti, struct tpm *tpm, bool is_needed)
+{
+    const enum status status = tpm_require_owner(tpm);
+    char error[INSPECTION_ERROR_SIZE];
+
+    if (inspection_failed(tcti, tpm, status, error) != STATUS_DENIED) {
+        return;
+    }
+    if (is_needed) {
+        checkup_error(checkup, "tpm-password", error, password_fix);
+    } else {
+        checkup_warning(checkup, "tpm-password", error, "only members need that hierarchy");
+    }
+}
+
+void checkup_tpm_key_time(struct checkup *checkup, const struct tpm *tpm)
+{
+    if (tpm_times(tpm).ek_ms >= TPM_SLOW_EK_MS) {
+        checkup_warning(checkup, "tpm-slow-key",
+                        CHECKUP_TEXT("the TPM takes %u s to make its endorsement key",
+                                     tpm_times(tpm).ek_ms / 1000),
+                        "allow that much more time for the host's first start");
+    }
+}
+
 bool checkup_tpm(struct checkup *checkup, const struct inspection_source *source, bool is_running,
                  struct tpm **ret_tpm, struct tpm_identity *ret_identity)
 {
@@ -84,11 +133,14 @@ bool checkup_tpm(struct checkup *checkup, const struct inspection_source *source
         is_running) {
         return false;
     }
-    if (inspection_open(source, ret_tpm, ret_identity, error) != STATUS_OK) {
-        checkup_error(checkup, "tpm-unusable", error,
-                      "check the settings tcti and ek-certificate, and see docs/operate/tpms.md");
+    if (!checkup_tpm_connect(checkup, source->tcti, ret_tpm)) {
         return false;
     }
+    if (inspection_identify(source, *ret_tpm, ret_identity, error) != STATUS_OK) {
+        checkup_error(checkup, "tpm-unusable", error, unusable_fix);
+        return false;
+    }
+    checkup_tpm_key_time(checkup, *ret_tpm);
     return true;
 }
 

@@ -17,6 +17,13 @@ void checkup_kernel(struct checkup *checkup, const struct inspection_source *sou
 bool checkup_tpm(struct checkup *checkup, const struct inspection_source *source, bool is_running,
                  struct tpm **ret_tpm, struct tpm_identity *ret_identity);
 
+/* The first step of that. It returns false, too, if the TPM is too slow to examine further. */
+bool checkup_tpm_connect(struct checkup *checkup, const char *tcti, struct tpm **ret_tpm);
+/* Reports a password of the owner hierarchy: as an error if `is_needed`, otherwise as a warning. */
+void checkup_tpm_owner(struct checkup *checkup, const char *tcti, struct tpm *tpm, bool is_needed);
+/* Warns if tpm_identity() has had to wait long for a key. */
+void checkup_tpm_key_time(struct checkup *checkup, const struct tpm *tpm);
+
 /* Returns whether the current user can read the file that the setting `key` names. */
 bool checkup_file(struct checkup *checkup, const char *key, const char *path);
 

@@ -59,7 +59,8 @@ faults_of() {
 # on_server ARGUMENT...: runs tccpctl where /sys is the directory `sys`.
 on_server() {
     # shellcheck disable=SC2016  # for the inner shell
-    unshare --mount sh -c 'mount --bind sys /sys && exec "$@"' sh "$TOP_BUILDDIR/cli/tccpctl" "$@"
+    unshare --mount sh -c 'mount --bind sys /sys && exec "$@"' sh "$TOP_BUILDDIR/cli/tccpctl" "$@" \
+        --tcti "$(swtpm_tcti "$perimeter/tpm/server")"
 }
 
 like() {
@@ -103,6 +104,8 @@ registers() {
     local codes='[.faults[].code] | join(" ")' pcr
 
     mkdir sys
+    swtpm_create "$perimeter/tpm/server" "$perimeter/ca"
+    swtpm_start "$perimeter/tpm/server"
     [ "$(on_server host check -o json | jq -r "$codes")" = "no-uefi no-tpm no-iommu no-kvm memory-not-cleared" ]
     mkdir -p sys/{firmware/{efi/efivars,acpi/tables},class/{misc/kvm,tpm/tpm0/pcr-sha256},block/nvme0n1/{device,queue}}
     touch sys/firmware/{acpi/tables/IVRS,efi/efivars/MemoryOverwriteRequestControl-e20939be-32d4-41be-a150-897f85d49829}
@@ -114,9 +117,18 @@ registers() {
     echo 4096 >sys/block/nvme0n1/queue/logical_block_size
     run -0 on_server host check
     [[ $output == *"[pcr-unexplained]"*"--sector-size 4096"*"This server can be a closed host." ]]
+    export TPM2TOOLS_TCTI=swtpm:path=$perimeter/tpm/server/sock
+    tpm2_nvundefine -C p 0x1c0000a
+    run -0 on_server host check
+    [[ $output == *"[tpm-no-certificate]"*tpm2_getekcertificate* ]]
+    tpm2_changeauth -c owner earlier
+    run -1 on_server host check
+    [[ $output == *"owner hierarchy has a password"*"[tpm-password]"* ]]
+    tpm2_changeauth -c owner -p earlier
     cp sys/class/tpm/tpm0/pcr-sha256/{0,4}
     run -1 on_server host check
     [[ $output == *"PCR 4 [log-incomplete]"* ]]
+    swtpm_stop "$perimeter/tpm/server"
 }
 
 @test "no policy is predicted from a boot through the setup, a shell or another program" {
