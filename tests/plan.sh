@@ -69,3 +69,4 @@ part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
 part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
 part alone "The demo with the image of the README" quickstart
 part alone "Closed hosts: a site of 0.4 becomes strict" closed_site_upgrade
+part alone "Closed hosts: a perimeter of five with slow TPMs" TCCP_TPM_DELAY_MS=300 closed_perimeter
