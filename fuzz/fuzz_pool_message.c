@@ -34,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     request_check(input);
     ASSERT(pool_reply_parse(input, &reply) != STATUS_OK || reply.slot < POOL_SLOT_COUNT);
     ASSERT(ceph_key_parse(input, "tccp", &key) != STATUS_OK || key.size <= CEPH_KEY_LENGTH_MAX);
+    ASSERT(!ceph_key_is_aes256k(input) || size > 2);
     ASSERT(label_file_parse(input, &stored) != STATUS_OK || stored.label.size <= LABEL_SIZE_MAX);
     bytes_free(&stored.label);
     if (size > 0) {

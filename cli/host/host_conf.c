@@ -120,6 +120,10 @@ static enum exit_code ceph_key_pack(const struct packing *packing, const char *p
                               ? "is a keyring without the key of ceph-user"
                               : "is not the output of `ceph auth get` or `ceph auth get-key`");
     }
+    if (ceph_key_is_aes256k(key)) {
+        return report_key(packing, SETTING_CEPH_KEY_FILE, "",
+                          "closed nodes have librados 18, but the key has " CEPH_AES256K_NEEDS);
+    }
     host_settings_write(packing->record, SETTING_CEPH_KEY_FILE, key);
     return EXIT_DONE;
 }

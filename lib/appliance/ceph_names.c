@@ -101,3 +101,10 @@ enum status ceph_key_parse(struct view text, const char *user, struct view *ret_
     }
     return is_keyring ? STATUS_NOT_FOUND : STATUS_MALFORMED;
 }
+
+/* A key begins with its type as 16 bits in little-endian order. In base64, the bytes 2 and 0 are
+ * "Ag" and the first four bits of the next digit. */
+bool ceph_key_is_aes256k(struct view key)
+{
+    return key.size > 2 && view_begins_with(key, "Ag") && key.data[2] >= 'A' && key.data[2] <= 'D';
+}

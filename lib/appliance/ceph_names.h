@@ -22,4 +22,11 @@ const char *ceph_user_name(const char *text);
  * STATUS_NOT_FOUND: a keyring has no key for that user. STATUS_MALFORMED. */
 WARN_UNUSED enum status ceph_key_parse(struct view text, const char *user, struct view *ret_key);
 
+/* Whether a key from ceph_key_parse() has the type that only recent Ceph libraries can decode. */
+bool ceph_key_is_aes256k(struct view key);
+
+#define CEPH_AES256K_NEEDS                                                                         \
+    "the type aes256k, which needs librados 19.2.6, 20.2.4 or later. For an older one, create "    \
+    "the key with --key_type aes, as docs/operate/ceph.md describes"
+
 #endif

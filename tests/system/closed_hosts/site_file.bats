@@ -169,9 +169,11 @@ line_of() {
 
     files_make
     refused "$pool" ceph-key-file
-    printf '[client.admin]\n\tkey = %s\n' "$(head -c 28 /dev/urandom | base64)" >ceph.key
+    printf '[client.admin]\n\tkey = %s\n' "$({ printf '\2\0'; head -c 42 /dev/urandom; } | base64)" >ceph.key
     refused "$pool; $key" 'is a keyring without the key of ceph-user'
     sed -i s/admin/tccp/ ceph.key
+    refused "$pool; $key" 'has the type aes256k'
+    sed -i 's/= Ag/= AQ/' ceph.key
     run ! tccpctl site apply site.conf
     [[ $output == *'../tccp/appliance/build'* ]]
 }

@@ -179,3 +179,12 @@ TEST(the_key_is_found_in_every_form_that_ceph_prints)
                      STATUS_NOT_FOUND);
     assert_int_equal(ceph_key_parse(view_string("secret"), "tccp", &key), STATUS_MALFORMED);
 }
+
+TEST(a_key_of_the_type_aes256k_is_recognized)
+{
+    assert_false(ceph_key_is_aes256k(view_string(KEY)));
+    assert_false(ceph_key_is_aes256k(view_string("Ag")));
+    assert_false(ceph_key_is_aes256k(view_string("AgEA"))); /* the type 258 */
+    assert_true(ceph_key_is_aes256k(view_string("AgAA")));
+    assert_true(ceph_key_is_aes256k(view_string("AgD/")));
+}
