@@ -81,7 +81,11 @@ nodeagent_tccp_rbd_SOURCES = \
 	%D%/helpers/rbd/main.c \
 	%D%/helpers/rbd/rbd_filter.c %D%/helpers/rbd/rbd_filter.h
 nodeagent_tccp_rbd_LDADD = $(VERSION_STAMP) nodeagent/pool/libpool.a lib/daemon/libdaemon.a $(LINK_BASE) $(SECCOMP_LIBS) \
-	-lrbd -lrados
+	$(JANSSON_LIBS) -lrbd -lrados
+nodist_nodeagent_tccp_rbd_SOURCES = %D%/helpers/rbd/pinned_settings.c
+CLEANFILES += nodeagent/helpers/rbd/pinned_settings.c
+nodeagent/helpers/rbd/pinned_settings.c: nodeagent/helpers/rbd/pinned-settings
+	$(script_to_string)
 dist_man_MANS += docs/man/tccp-rbd.8
 
 # Disks that last: the agent's client, and tccp-disk, whose parts are a library for tests.

@@ -1,5 +1,6 @@
 #include "nodeagent/pool/ceph_pool.h"
 
+#include "lib/appliance/ceph_names.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/secret.h"
 #include "lib/transport/timer.h"
@@ -15,6 +16,7 @@
 enum {
     IDLE_COUNT_MAX = 2,
     RECONNECT_MS = 3000, /* Starting tccp-rbd costs about a tenth of a second of CPU. */
+    MEASURE_MS = 30000,  /* The monitors write each of these requests to their audit log. */
     LONG_PATIENCE_MS = 24 * 3600 * 1000,
 };
 
@@ -38,7 +40,8 @@ struct ceph_pool {
     struct pool_session *idle[IDLE_COUNT_MAX];
     unsigned idle_count;
     struct refusal outage; /* why the last check failed; REFUSAL_NONE if it did not */
-    uint64_t check_after_ms;
+    uint64_t check_after_ms, measure_after_ms;
+    struct directory_space space;
 };
 
 /* Customers read this, so it names neither the pool nor its addresses. */
@@ -209,24 +212,38 @@ static enum status session_start(struct pool_session *session, struct refusal *r
     return STATUS_OK;
 }
 
+/* An ordinary node may have libraries that know the new type of key, so it tries such a key first.
+ */
+static const char *connect_error_words(int error, bool is_aes256k)
+{
+    if (error == EACCES && is_aes256k) {
+        return "the node cannot log in to Ceph. Its key has " CEPH_AES256K_NEEDS;
+    }
+    if (error == EACCES) {
+        return "Ceph does not accept the node's ceph-user and key";
+    }
+    return error == ENOENT ? "Ceph has no pool of the name in ceph-pool" : error_words(error);
+}
+
 static enum status session_connect(struct pool_session *session, struct refusal *ret_refusal)
 {
     struct pool_login login;
+    bool is_aes256k;
     int error;
 
     TRY(pool_settings_login(session->pool->settings, &login, ret_refusal));
+    is_aes256k = ceph_key_is_aes256k(view_string(login.key));
     error = pool_session_call(session,
                               (struct pool_call){.kind = POOL_REQUEST_CONNECT,
                                                  .data = {(const uint8_t *)&login, sizeof login}});
     secret_wipe(&login, sizeof login);
     /* The memory may be passed on to a program that is not to have the login. */
     secret_wipe(pool_link_data(session->link), sizeof login);
-    return error == 0
-               ? STATUS_OK
-               : refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "%s",
-                        error == ENOENT   ? "Ceph has no pool of the name in ceph-pool"
-                        : error == EACCES ? "Ceph does not accept the node's ceph-user and key"
-                                          : error_words(error));
+    if (error == 0) {
+        return STATUS_OK;
+    }
+    return refuse(ret_refusal, REFUSAL_STORAGE_UNAVAILABLE, "%s",
+                  connect_error_words(error, is_aes256k));
 }
 
 static enum status mark_find(struct pool_session *session, struct refusal *ret_refusal)
@@ -322,6 +339,20 @@ void pool_session_end(struct pool_session *session)
     }
 }
 
+static void space_update(struct ceph_pool *pool, struct pool_session *session)
+{
+    if (time_boot_ms() < pool->measure_after_ms) {
+        return;
+    }
+    pool->measure_after_ms = time_boot_ms() + MEASURE_MS;
+    pool->space = (struct directory_space){0};
+    if (pool_session_call(session, (struct pool_call){.kind = POOL_REQUEST_SPACE}) == 0 &&
+        pool_session_value(session, 1) <= pool_session_value(session, 0)) {
+        pool->space.size = pool_session_value(session, 0);
+        pool->space.free = pool_session_value(session, 1);
+    }
+}
+
 enum status ceph_pool_check(struct ceph_pool *pool, struct directory_space *ret_space,
                             struct refusal *ret_refusal)
 {
@@ -340,11 +371,9 @@ enum status ceph_pool_check(struct ceph_pool *pool, struct directory_space *ret_
     pthread_mutex_lock(&pool->mutex);
     pool->outage = outage;
     pthread_mutex_unlock(&pool->mutex);
-    if (session &&
-        pool_session_call(session, (struct pool_call){.kind = POOL_REQUEST_SPACE}) == 0 &&
-        pool_session_value(session, 1) <= pool_session_value(session, 0)) {
-        *ret_space = (struct directory_space){.size = pool_session_value(session, 0),
-                                              .free = pool_session_value(session, 1)};
+    if (session) {
+        space_update(pool, session);
+        *ret_space = pool->space;
     }
     return outage_report(pool, ret_refusal);
 }

@@ -61,7 +61,7 @@ enum pool_request_kind {
     POOL_REQUEST_GET,       /* the object `name` into the data: its size, and its time */
     POOL_REQUEST_PUT,       /* replaces the object `name` by `size` bytes of the data */
     POOL_REQUEST_DELETE,    /* the object `name` */
-    POOL_REQUEST_SPACE,     /* the cluster's size and its free space */
+    POOL_REQUEST_SPACE,     /* the pool's size and its free space */
 };
 
 /* What to do about another client that has the image's lock. To fence it is to have Ceph refuse

@@ -25,7 +25,7 @@ DOORS='
 raft.h        tcd/replication/ tests/ bench/
 raft/         tcd/replication/ tests/ bench/
 tss2/         lib/tpm/ tests/
-jansson.h     nodeagent/qmp/ tests/
+jansson.h     nodeagent/qmp/ nodeagent/helpers/rbd/ tests/
 confuse.h     lib/daemon/
 archive.h     lib/client/image/ cli/ tests/
 archive_entry.h lib/client/image/ cli/ tests/

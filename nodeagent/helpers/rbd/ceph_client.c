@@ -4,12 +4,16 @@
 #include "lib/disk/store_image.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
 enum { LIST_COUNT_FIRST = 1024 };
+
+/* The build makes this from the file pinned-settings. librados has no call that lists them. */
+extern const char pinned_settings[];
 
 void ceph_client_reply(const struct pool_reply *reply)
 {
@@ -21,7 +25,22 @@ static char *call_data(const struct ceph_client *client)
     return (char *)client->memory + POOL_RING_SIZE;
 }
 
-/* Settings made here take precedence over those that the monitors send. */
+/* Monitors push their settings to running clients. The libraries abort if one needs a system call
+ * that the filter denies, which would end a VM. A setting that the client has made takes
+ * precedence, so each is set to the value that it has. No release of Ceph knows all the names. */
+static void defaults_pin(rados_t cluster)
+{
+    char name[128], value[1024];
+    int length;
+
+    for (const char *at = pinned_settings; sscanf(at, "%127s%n", name, &length) == 1;
+         at += length) {
+        if (rados_conf_get(cluster, name, value, sizeof value) == 0) {
+            (void)rados_conf_set(cluster, name, value);
+        }
+    }
+}
+
 static int settings_apply(rados_t cluster, const struct pool_login *login)
 {
     const char *const settings[][2] = {
@@ -41,6 +60,7 @@ static int settings_apply(rados_t cluster, const struct pool_login *login)
     };
     int result = 0;
 
+    defaults_pin(cluster);
     for (size_t i = 0; i < ARRAY_SIZE(settings) && result == 0; i++) {
         result = rados_conf_set(cluster, settings[i][0], settings[i][1]);
     }
@@ -176,13 +196,38 @@ static int object_get(const struct ceph_client *client, const char *name, struct
     return result;
 }
 
+/* A figure that is missing or negative counts as 0. */
+static uint64_t figure_get(const json_t *figures, const char *name)
+{
+    const json_int_t value = json_integer_value(json_object_get(figures, name));
+
+    return value > 0 ? (uint64_t)value : 0;
+}
+
+/* Unlike the cluster's raw space, these figures allow for replicas and device classes. They stay 0
+ * until a Ceph manager has reported them. */
 static int space_measure(const struct ceph_client *client, struct pool_reply *reply)
 {
-    struct rados_cluster_stat_t figures = {0};
-    const int result = rados_cluster_stat(client->cluster, &figures);
+    const char *command = "{\"prefix\": \"df\", \"detail\": \"detail\", \"format\": \"json\"}";
+    char *text = NULL;
+    size_t size = 0, index;
+    const int result =
+        rados_mon_command(client->cluster, &command, 1, "", 0, &text, &size, NULL, NULL);
+    json_t *report = result == 0 ? json_loadb(text, size, 0, NULL) : NULL, *pool;
 
-    reply->values[0] = figures.kb << 10;
-    reply->values[1] = figures.kb_avail << 10;
+    json_array_foreach(json_object_get(report, "pools"), index, pool)
+    {
+        const json_t *figures = json_object_get(pool, "stats");
+        const uint64_t stored = figure_get(figures, "stored");
+        const uint64_t quota = figure_get(figures, "quota_bytes") ?: UINT64_MAX;
+
+        if (figure_get(pool, "id") == (uint64_t)rados_ioctx_get_id(client->pool)) {
+            reply->values[0] = min_u64(stored + figure_get(figures, "max_avail"), quota);
+            reply->values[1] = reply->values[0] - min_u64(stored, reply->values[0]);
+        }
+    }
+    json_decref(report);
+    rados_buffer_free(text);
     return result;
 }
 

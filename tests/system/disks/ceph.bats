@@ -50,6 +50,28 @@ setup() {
     done
 }
 
+# They stay in force, so the later tests show that they do no harm to new connections either.
+@test "settings that the monitors push do not reach a running VM" {
+    local writer
+
+    writer=$(writer_of db)
+    ceph-conf --conf /dev/null --show-config >defaults
+    "$TOP_SRCDIR/build-aux/ceph-settings" <defaults >pinned
+    refute grep -vxFf <(tr ' ' '\n' <"$TOP_SRCDIR/nodeagent/helpers/rbd/pinned-settings") pinned
+    # Every switch is flipped, every number becomes 1, and every text becomes nonsense.
+    awk 'BEGIN { print "[client.tccp]" }
+        $1 !~ /^(name|cluster|rbd_default_data_pool)$/ {
+            print $1 " = " ($3 == "true" ? "false" : $3 == "false" ? "true" : $3 ~ /^[0-9.]+$/ ? 1 : "x")
+        }' defaults >hostile.conf
+    ceph_tool ceph config assimilate-conf --in-file hostile.conf >/dev/null
+    [ "$(ceph_tool ceph config get client.tccp ms_inject_socket_failures)" = 1 ]
+    # Debian 12's monitor passes this on without knowing it. Later libraries abort on it.
+    ceph_tool ceph config set client.tccp log_to_journald true --force
+    goes_on db
+    goes_on db
+    [ "$(writer_of db)" = "$writer" ]
+}
+
 @test "a migration copies no disk, and fences nobody" {
     customer vm migrate db --wait
     [ "$(node_of db)" = n2 ]
