@@ -20,6 +20,7 @@
 /* Less than this was probably meant as GiB. */
 enum { PLAUSIBLE_MEMORY_MIB = 256 };
 
+#define SHARED_HUGE_PAGES_PATH "/sys/kernel/mm/transparent_hugepage/shmem_enabled"
 #define MAKE_UNREADABLE "dpkg-statoverride --force-statoverride-add --update --add root root 0711 "
 
 static void program_check(struct checkup *checkup, const char *path)
@@ -83,6 +84,19 @@ static void swtpm_check(struct checkup *checkup)
     }
 }
 
+static void huge_pages_check(struct checkup *checkup)
+{
+    OWN(fd) int fd = open(SHARED_HUGE_PAGES_PATH, O_RDONLY | O_CLOEXEC);
+    char text[128] = "";
+
+    if (fd >= 0 && fd_read_all(fd, (uint8_t *)text, sizeof text - 1) > 0 &&
+        (strstr(text, "[never]") || strstr(text, "[deny]"))) {
+        checkup_warning(checkup, "huge-pages-off",
+                        "shared memory gets no huge pages, so guests are slower",
+                        "echo advise >" SHARED_HUGE_PAGES_PATH);
+    }
+}
+
 static void kvm_check(struct checkup *checkup, enum accelerator_choice choice, bool is_development)
 {
     const char *fix = "enable virtualization in the firmware's setup, or set accelerator = "
@@ -100,6 +114,9 @@ static void kvm_check(struct checkup *checkup, enum accelerator_choice choice, b
                accelerator_decide(choice, &evidence) != ACCELERATOR_KVM) {
         checkup_warning(checkup, "kvm-missing",
                         "KVM is not available, so guests are emulated and slow", fix);
+    }
+    if (accelerator_decide(choice, &evidence) == ACCELERATOR_KVM) {
+        huge_pages_check(checkup);
     }
 }
 

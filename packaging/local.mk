@@ -8,6 +8,8 @@ sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = packaging/systemd/tccp.sysusers.conf
 sysctldir = $(prefix)/lib/sysctl.d
 dist_sysctl_DATA = packaging/systemd/60-tccp.conf
+tmpfilesdir = $(prefix)/lib/tmpfiles.d
+dist_tmpfiles_DATA = packaging/systemd/tccp-huge-pages.conf
 CLEANFILES += $(SYSTEMD_UNITS)
 
 if HAVE_MICROHTTPD

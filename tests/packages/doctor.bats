@@ -292,6 +292,16 @@ fixes() {
     finds kvm-missing 'enable virtualization'
 }
 
+# A container cannot change the kernel's setting, so a file covers it.
+@test "shared memory gets no huge pages" {
+    local path=/sys/kernel/mm/transparent_hugepage/shmem_enabled
+
+    on $host "grep -F $path /usr/lib/tmpfiles.d/tccp-huge-pages.conf"
+    setting launcher accelerator kvm
+    mistake "echo 'advise [never]' >/run/thp; mount --bind /run/thp $path" "umount $path"
+    fixes huge-pages-off 'echo advise'
+}
+
 @test "the memory limit is given in GiB" {
     setting launcher memory-mib-max 64
     finds memory-limit-low MiB

@@ -21,4 +21,5 @@
 - name: Do what a package's scripts would do
   ansible.builtin.shell: >-
     systemd-sysusers && mkdir -p /etc/tccp && systemctl daemon-reload && systemctl restart systemd-sysctl.service
+    && systemd-tmpfiles --create --prefix=/sys/kernel/mm
   changed_when: false
