@@ -20,13 +20,14 @@ root_put()
 
 root_add_files()
 {
-    local mode path source
+    local mode path source variables=/usr/share/OVMF/OVMF_VARS_4M.ms.fd
 
     usr_merged_make "$root"
     mkdir -p "$root"/{dev,proc,sys,run,tmp,var/lib/tccp}
     rows "$parts/files" "$role" | while read -r mode path source; do
         packaged "$base${source:-$path}" | root_put "$mode" "$path"
     done
+    [ "$role" != node ] || uefi_variables_extend "$base$variables" | root_put 644 $variables
     ln -s ../lib/x86_64-linux-gnu/ld-linux-x86-64.so.2 "$root/usr/lib64/"
     packaged "$base"/usr/share/ca-certificates/mozilla/*.crt | root_put 644 /etc/ssl/certs/ca-certificates.crt
     mkdir "$root/usr/lib/ssl"
@@ -242,7 +243,8 @@ additions_inputs()
 contents_inputs()
 {
     echo "$role $variant ${base##*/} ${tools##*/} ${kernel##*/}"
-    cat "$parts"/{common.sh,contents.sh,files,firmware,group,modules,passwd,programs} "$top/appliance/ima-policy"
+    cat "$parts"/{common.sh,contents.sh,files,firmware,group,modules,passwd,programs,uefi_variables.sh} \
+        "$top/appliance/ima-policy"
     programs_inputs
     additions_inputs "${additions[@]}"
 }

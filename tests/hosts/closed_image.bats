@@ -308,6 +308,18 @@ ca_make() {
     cmp program out/member.root/usr/sbin/tcd
 }
 
+@test "guests with Secure Boot get Microsoft's CAs of 2011 and of 2023" {
+    local name
+
+    virt-fw-vars --input "$images/node.root/usr/share/OVMF/OVMF_VARS_4M.ms.fd" --print --verbose >variables
+    for name in 'Corporation KEK CA 2011' 'Corporation KEK 2K CA 2023'; do
+        sed -n '/^name=KEK /,/^name=/p' variables | grep "subject CN=Microsoft $name"
+    done
+    for name in 'Microsoft Corporation UEFI CA 2011' 'Microsoft UEFI CA 2023' 'Windows UEFI CA 2023'; do
+        sed -n '/^name=db /,/^name=/p' variables | grep "subject CN=$name"
+    done
+}
+
 @test "the bill of materials names what each image contains, with the pinned digests" {
     contained() {
         jq -r '(.relationships[] | select(.relationshipType == "CONTAINS").relatedSpdxElement) as $id
