@@ -113,6 +113,9 @@ static enum status target_change(struct ec2_call *call, enum power_verb verb, ui
         exit_code = client_vm_reboot(session, &vm, grace_ms, &result);
     } else if (verb == POWER_STOP && needs_stop(target)) {
         exit_code = client_vm_stop(session, &vm, grace_ms, &result);
+    } else if (verb == POWER_TERMINATE && grace_ms == 0 && needs_stop(target)) {
+        /* The termination is stored, and the keeper completes it even if this fails. */
+        (void)client_vm_stop(session, &vm, 0, &result);
     }
     ec2_keeper_wake(call->keeper, target->record->id);
     return ec2_cloud_check(&call->cloud, exit_code);
@@ -166,6 +169,14 @@ static enum status power_change(struct ec2_call *call, enum power_verb verb, boo
     return STATUS_OK;
 }
 
+static bool skips_shutdown(struct ec2_call *call)
+{
+    const bool is_forced = ec2_flag(call->in, "Force");
+
+    /* Both are read, because a parameter that nobody reads is refused as unknown. */
+    return ec2_flag(call->in, "SkipOsShutdown") || is_forced;
+}
+
 enum status ec2_start_instances(struct ec2_call *call)
 {
     return power_change(call, POWER_START, false);
@@ -174,7 +185,7 @@ enum status ec2_start_instances(struct ec2_call *call)
 enum status ec2_stop_instances(struct ec2_call *call)
 {
     (void)ec2_choice(call->in, "Hibernate", "false");
-    return power_change(call, POWER_STOP, ec2_flag(call->in, "Force"));
+    return power_change(call, POWER_STOP, skips_shutdown(call));
 }
 
 enum status ec2_reboot_instances(struct ec2_call *call)
@@ -184,5 +195,5 @@ enum status ec2_reboot_instances(struct ec2_call *call)
 
 enum status ec2_terminate_instances(struct ec2_call *call)
 {
-    return power_change(call, POWER_TERMINATE, false);
+    return power_change(call, POWER_TERMINATE, skips_shutdown(call));
 }

@@ -67,6 +67,9 @@ static void addresses_write(struct ec2_call *call, const Tccp__Ec2Instance *inst
     ec2_field(listing, "vpcId", "vpc-id", EC2_VPC);
     ec2_field(listing, "privateIpAddress", "private-ip-address",
               card ? text_or_null(card->address) : NULL);
+    /* Instances have no DNS names, but Ansible's inventory skips those that show none. */
+    ec2_field(listing, "privateDnsName", "private-dns-name",
+              card ? text_or_null(*card->address ? card->address : card->address6) : NULL);
     ec2_field(listing, "ipv6Address", "ipv6-address", card ? text_or_null(card->address6) : NULL);
     ec2_xml_flag(call->xml, "sourceDestCheck", true);
 }

@@ -88,6 +88,24 @@ endpoint_restart() {
     fails_with IncorrectState AttachVolume "VolumeId=$volume" "InstanceId=$id" Device=/dev/sdf
 }
 
+@test "SkipOsShutdown and Force do not wait for a guest that ignores its power button" {
+    local id
+
+    endpoint_kill
+    endpoint_start --grace 1h
+    id=$(instance_run blank)
+    becomes "$id" running
+    api StopInstances "InstanceId.1=$id" SkipOsShutdown=true Force=false
+    becomes "$id" stopped
+    api StartInstances "InstanceId.1=$id"
+    becomes "$id" running
+    api TerminateInstances "InstanceId.1=$id"
+    eventually 30 ec2 -- vm_has "$id" .stop_pending
+    api TerminateInstances "InstanceId.1=$id" Force=true
+    becomes "$id" terminated
+    endpoint_kill
+}
+
 @test "a migration, a suspension, and rules or a size that were changed by hand" {
     local id
 

@@ -54,6 +54,7 @@ first, second = pair
 assert described(first)["Tags"] == tags
 assert found(**{"tag:note <1>": TEXT}) == pair
 assert found(**{"tag:Name": "pa*", "private-ip-address": described(second)["PrivateIpAddress"]}) == [second]
+assert described(first)["PrivateDnsName"] == described(first)["PrivateIpAddress"]
 ec2.delete_tags(Resources=[first], Tags=[{"Key": "Name"}])
 assert found(**{"tag:Name": "pair"}) == [second]
 
