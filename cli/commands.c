@@ -123,7 +123,7 @@ extern const struct cli_command ete_commands[], perimeter_commands[], policy_com
     vm_snapshot_commands[], vm_backup_commands[], vm_schedule_commands[], vm_incremental_commands[],
     vm_tpm_commands[], vm_health_commands[], vm_profile_commands[], vm_console_commands[],
     vm_screenshot_commands[], vm_stats_commands[], vm_inventory_commands[], token_commands[],
-    upgrade_commands[], join_commands[];
+    upgrade_commands[], join_commands[], site_test_commands[];
 
 static const struct cli_command *const tables[] = {
     ete_commands,           perimeter_commands, policy_commands,       cluster_commands,
@@ -134,7 +134,7 @@ static const struct cli_command *const tables[] = {
     vm_snapshot_commands,   vm_backup_commands, vm_schedule_commands,  vm_incremental_commands,
     vm_tpm_commands,        vm_health_commands, vm_profile_commands,   vm_console_commands,
     vm_screenshot_commands, vm_stats_commands,  vm_inventory_commands, token_commands,
-    upgrade_commands,       join_commands,      lone_commands,
+    upgrade_commands,       join_commands,      site_test_commands,    lone_commands,
 };
 
 const struct cli_command *command_at(size_t index)

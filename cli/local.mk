@@ -190,6 +190,7 @@ cli_libcli_a_SOURCES = \
 	%D%/site/site_init.c %D%/site/site_init.h \
 	%D%/site/site_strict.c %D%/site/site_strict.h \
 	%D%/site/site_step.c %D%/site/site_step.h \
+	%D%/site/site_survey.c %D%/site/site_survey.h %D%/site/site_test.c \
 	%D%/ssh/ssh_host.c %D%/ssh/ssh_host.h \
 	%D%/ssh/ssh_key_files.c %D%/ssh/ssh_key_files.h \
 	%D%/ssh/ssh_wait.c %D%/ssh/ssh_wait.h \

@@ -57,15 +57,22 @@ static int process_run(const struct site_step *step, int output, int errors, int
     const char *program =
         strcmp(step->words[0], "tccpctl") == 0 ? "/proc/self/exe" : step->words[0];
     posix_spawn_file_actions_t actions;
+    posix_spawnattr_t attributes;
     int status = 0, error;
+    sigset_t none;
     pid_t child;
 
+    /* Ctrl-C must end the command even while the caller holds it back. */
+    ASSERT(sigemptyset(&none) == 0 && posix_spawnattr_init(&attributes) == 0 &&
+           posix_spawnattr_setsigmask(&attributes, &none) == 0 &&
+           posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK) == 0);
     ASSERT(posix_spawn_file_actions_init(&actions) == 0 &&
            posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO) == 0 &&
            posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO) == 0 &&
            (passphrase < 0 ||
             posix_spawn_file_actions_adddup2(&actions, passphrase, PASSPHRASE_FD) == 0));
-    error = posix_spawnp(&child, program, &actions, NULL, step->words, environ);
+    error = posix_spawnp(&child, program, &actions, &attributes, step->words, environ);
+    (void)posix_spawnattr_destroy(&attributes);
     (void)posix_spawn_file_actions_destroy(&actions);
     if (error != 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0) {
         errno = error != 0 ? error : errno;

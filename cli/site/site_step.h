@@ -1,5 +1,5 @@
 /*
- * Runs the commands of which `site apply` consists. They are the ones that an operator would type,
+ * Runs the commands of which `site apply` and `site test` consist. A user could type them,
  * so a site gets all their checks, and --verbose shows them.
  */
 #ifndef TCCP_CLI_SITE_STEP_H
