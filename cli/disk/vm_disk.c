@@ -110,12 +110,12 @@ static enum exit_code vm_disk_move(struct cli *cli)
 
     CLI_TRY(vm_look_up_once(cli, &vms, &vm));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(long_fence_warn(session, argument_at(cli, 0)));
     CLI_TRY(client_pool_move(session, vm, &has_moved));
     note(cli,
          has_moved ? "the disks of %s are in the Ceph pool now"
                    : "the disks of %s are in shared storage already",
          vm->name);
+    CLI_TRY(long_fence_warn(session, argument_at(cli, 0)));
     value_set(object, "name", value_string(vm->name));
     value_set(object, "moved", value_bool(has_moved));
     return output_object(cli, object,
