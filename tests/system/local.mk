@@ -200,6 +200,7 @@ check_PROGRAMS += tests/support/tools/slow_folder
 LONG_TESTS += %D%/vms/vm_faults.bats
 # Running VMs through crashes, an expired manifest and a revocation.
 TESTS += %D%/vms/vm_continuity.bats
+TESTS += %D%/vms/outages.bats
 check_PROGRAMS += tests/support/tools/secret_scan
 tests_support_tools_secret_scan_LDADD = $(LINK_PROTOCOL)
 # Wall clocks that jump.
