@@ -194,6 +194,7 @@ nodeagent_libvm_a_SOURCES = \
 	%D%/qemu/power.c %D%/qemu/power.h \
 	%D%/qemu/power_steps.c %D%/qemu/power_steps.h \
 	%D%/qemu/boot_watch.c %D%/qemu/boot_watch.h \
+	%D%/qemu/run_watch.c %D%/qemu/run_watch.h \
 	%D%/qemu/registers.c %D%/qemu/registers.h \
 	%D%/qemu/screen_dump.c %D%/qemu/screen_dump.h \
 	%D%/qemu/vm.c %D%/qemu/vm.h \

@@ -96,6 +96,7 @@ struct disk_set {
     struct disk_set_config config;
     const struct vm_record *record; /* config.record, which nearly every function reads */
     unsigned job_count;             /* callbacks that will still come: the set must outlive them */
+    bool awaits_ping;
 
     /* From the VM's order. */
     const struct storage *storage; /* NULL: no order has come, or this node lacks that storage. */

@@ -31,6 +31,26 @@ const char *disk_set_problem(const struct disk_set *set)
     return NULL;
 }
 
+static void on_ping(void *argument, UNUSED const struct disk_answer *answer)
+{
+    struct disk_set *set = argument;
+
+    set->awaits_ping = false;
+}
+
+bool disk_set_ping(struct disk_set *set)
+{
+    if (!set || !set->boot.store) {
+        return false;
+    }
+    if (set->awaits_ping) {
+        return true;
+    }
+    set->awaits_ping = true;
+    disk_client_ask(set->boot.store, DISK_REQUEST_LOOK, on_ping, set);
+    return false;
+}
+
 static const char image_problem[] =
     "I/O error; if the node's copy of the image is damaged, `tccpctl vm stop --force` and "
     "`vm start` download it again, so its location must still work";

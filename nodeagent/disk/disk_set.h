@@ -139,6 +139,9 @@ bool disk_set_is_busy(const struct disk_set *set);
 const char *disk_set_migration_obstacle(const struct disk_set *set);
 /* Why the guest waits for one of its disks. NULL if it does not, and for NULL. */
 const char *disk_set_problem(const struct disk_set *set);
+/* Asks the disk engine for a sign of life. Returns true if it still owes the last one. Accepts
+ * NULL. */
+bool disk_set_ping(struct disk_set *set);
 /* Gives up the snapshots that are being taken. Accepts NULL. */
 void disk_set_drop_snapshots(struct disk_set *set);
 /* Has every store stop writing, as DISK_REQUEST_RELEASE. Returns how many answers will come, which

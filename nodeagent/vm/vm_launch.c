@@ -340,6 +340,7 @@ static void on_granted(void *argument, const struct launcher_reply *reply)
         (void)record_move(&entry->record, RECORD_REFUSED);
         return;
     }
+    entry->is_granted = true;
     entry->record.generation = max_u64(entry->record.generation, entry->record.applying_generation);
     /* This had to wait for the grant, because the launcher may have stopped QEMU. */
     if (TAKE(entry->has_stream) && entry->qemu.is_ready) {
@@ -526,6 +527,7 @@ static enum status descriptors_take(struct vm_entry *entry, const int fds[VM_FD_
 void entry_adopt(struct vm_entry *entry, const int fds[VM_FD_COUNT], enum guest_state state)
 {
     entry->is_held = true;
+    entry->is_granted = state == GUEST_RUNNING;
     /* Frozen for a migration, at either end of it. */
     entry->needs_keys = state == GUEST_FROZEN || state == GUEST_SETTLING;
     /* A guest that runs is not ended for want of a console. */

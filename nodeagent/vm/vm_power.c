@@ -1,5 +1,5 @@
-/* Stops and reboots that the coordinator asks for, and panics and failed boots that it is told of.
- */
+/* Stops and reboots that the coordinator asks for, and the panics, hangs and failed boots that it
+ * is told of. */
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/transport/timer.h"
@@ -63,6 +63,44 @@ static void boot_watch_begin(struct entry_guest *guest)
     timer_start(guest->boot_timer, BOOT_WATCH_TICK_MS);
 }
 
+static void run_condition_report(struct vm_entry *entry, Tccp__RunCondition before)
+{
+    const Tccp__RunCondition now = run_watch_condition(&entry->guest->run_watch);
+
+    if (now != before) {
+        log_power(entry,
+                  now == TCCP__RUN_CONDITION__RUN_CONDITION_NONE ? "vm-responds" : "vm-hangs");
+        vms_tell_guest(entry);
+    }
+}
+
+static void on_run_state(void *argument, const struct qmp_reply *reply)
+{
+    struct vm_entry *entry = argument;
+    const Tccp__RunCondition before = run_watch_condition(&entry->guest->run_watch);
+
+    run_watch_answer(&entry->guest->run_watch,
+                     reply->status == STATUS_OK ? qmp_value_string(reply->value, "status") : NULL);
+    run_condition_report(entry, before);
+}
+
+static void on_run_tick(void *argument)
+{
+    struct vm_entry *entry = argument;
+    struct entry_guest *guest = entry->guest;
+    const Tccp__RunCondition before = run_watch_condition(&guest->run_watch);
+
+    timer_start(guest->run_timer, RUN_WATCH_TICK_MS);
+    if (!may_run(entry) || !entry->is_granted) {
+        return;
+    }
+    if (run_watch_tick(&guest->run_watch, disk_set_ping(entry->disks))) {
+        qmp_execute(vm_qmp(entry->qemu.handle), "query-status", NULL, -1, QMP_NO_TIMEOUT,
+                    on_run_state, entry);
+    }
+    run_condition_report(entry, before);
+}
+
 static void on_rebooted(void *argument)
 {
     struct vm_entry *entry = argument;
@@ -105,6 +143,8 @@ enum status entry_power_open(struct vm_entry *entry, enum qmp_start start)
     }
     TRY(timer_new(entry->vms->config.loop, on_boot_tick, entry, &entry->guest->boot_timer));
     boot_watch_begin(entry->guest);
+    TRY(timer_new(entry->vms->config.loop, on_run_tick, entry, &entry->guest->run_timer));
+    timer_start(entry->guest->run_timer, RUN_WATCH_TICK_MS);
     return power_new(entry->vms->config.loop, entry->qemu.handle, start, &handlers, entry,
                      &entry->guest->power);
 }
@@ -123,6 +163,7 @@ void entry_power_close(struct vm_entry *entry)
 {
     if (entry->guest) {
         power_free(TAKE(entry->guest->power));
+        timer_free(TAKE(entry->guest->run_timer));
     }
     if (entry->guest && entry->guest->boot_timer) {
         timer_free(TAKE(entry->guest->boot_timer));

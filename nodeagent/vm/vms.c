@@ -533,6 +533,9 @@ static void on_notice(void *argument, const struct launcher_notice *notice)
     if (notice->kind == LAUNCHER_GONE && entry && entry->is_held) {
         entry_gone(entry, notice);
     } else if (notice->kind == LAUNCHER_STATE) {
+        if (entry) {
+            entry->is_granted = notice->state == GUEST_RUNNING;
+        }
         log_event(LOG_NOTICE, "vm-fenced", "vm=%s state=%s",
                   hex_short(digest_view(&notice->vm)).text, guest_state_name(notice->state));
     }

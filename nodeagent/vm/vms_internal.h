@@ -28,6 +28,7 @@
 #include "nodeagent/qemu/cpu_probe.h"
 #include "nodeagent/qemu/launcher_client.h"
 #include "nodeagent/qemu/power.h"
+#include "nodeagent/qemu/run_watch.h"
 #include "nodeagent/qemu/screen_dump.h"
 #include "nodeagent/vm/vm_owners.h"
 #include "nodeagent/vm/vms.h"
@@ -105,6 +106,8 @@ struct entry_guest {
     struct power *power;      /* while the monitor is ready */
     struct timer *boot_timer; /* likewise */
     struct boot_watch boot_watch;
+    struct timer *run_timer;
+    struct run_watch run_watch;
     bool is_stopping;
 
     /* From when the guest first runs until the monitor is closed. */
@@ -151,7 +154,8 @@ struct vm_entry {
     struct entry_rescue *rescue; /* NULL unless it is about to boot a rescue image */
 
     /* At the launcher. */
-    bool is_held; /* it holds a QEMU for this VM */
+    bool is_held;    /* it holds a QEMU for this VM */
+    bool is_granted; /* It lets that QEMU run, as far as it has said. */
     bool is_destroyed;
     char gone_detail[EXIT_DETAIL_SIZE + 64];
     int qmp_fd; /* -1 once the monitor is open */

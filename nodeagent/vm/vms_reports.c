@@ -95,6 +95,7 @@ void vms_tell_guest(struct vm_entry *entry)
     message.last_words = protobuf_data(bytes_view(&last_words));
     message.problem = protobuf_string(guest->problem);
     message.boot_condition = entry_boot_condition(entry);
+    message.run_condition = run_watch_condition(&guest->run_watch);
     if (entry->disks) {
         disk_set_add_status(entry->disks, &message, &statuses);
     }
@@ -153,6 +154,7 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
     history.grant = protobuf_data(bytes_view(&entry->grant));
     history.vcpu_count = entry->manifest.vcpu_count;
     history.memory_size = entry->manifest.memory_size;
+    history.is_running = entry->is_granted && record_guest_runs(&entry->record);
     /* QEMU wants the keys again when it has given its disk up; a grant that waits is a later one.
      */
     history.handed_on =

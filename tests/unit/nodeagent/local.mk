@@ -12,6 +12,7 @@ UNIT_VM = \
 	tests/unit/nodeagent/migration/test_convergence \
 	tests/unit/nodeagent/migration/test_migration_steps \
 	tests/unit/nodeagent/qemu/test_boot_watch \
+	tests/unit/nodeagent/qemu/test_run_watch \
 	tests/unit/nodeagent/qemu/test_cpu_query \
 	tests/unit/nodeagent/qemu/test_power_steps \
 	tests/unit/nodeagent/qemu/test_preallocation \
@@ -104,6 +105,7 @@ tests_unit_nodeagent_migration_test_migration_port_CFLAGS = $(AM_CFLAGS) $(LIBUV
 tests_unit_nodeagent_migration_test_migration_port_LDADD = tests/support/libnettest.a $(LINK_MIGRATION_LINK) $(LINK_TEST)
 tests_unit_nodeagent_launcher_test_settings_LDADD = $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_boot_watch_LDADD = $(LINK_VM) $(LINK_TEST)
+tests_unit_nodeagent_qemu_test_run_watch_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_cpu_query_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_power_steps_LDADD = $(LINK_VM) $(LINK_TEST)
 tests_unit_nodeagent_qemu_test_preallocation_LDADD = $(LINK_VMS) $(LINK_TEST)
