@@ -1,4 +1,5 @@
 #include "cli/host/host_commands.h"
+#include "cli/node/node.h"
 
 #include "cli/common/known_hosts.h"
 
@@ -32,11 +33,13 @@ OPTIONS(update_options) = {
     {"image", 0, "FILE", "the new node.efi or member.efi; repeatable"},
     {"all", 0, NULL, "update all known hosts for whose role an image is given"},
     {"skip-blocked", 0, NULL, "go on without a node whose VMs cannot move"},
+    SHUTDOWN_OPTIONS,
     {"dry-run", 0, NULL, "only check the hosts and their policies"},
     OPTIONS_END,
 };
 OPTIONS(service_options) = {
     {"like", 0, "DIR", "for a member: evidence of a host that has the new firmware already"},
+    SHUTDOWN_OPTIONS,
     OPTIONS_END,
 };
 OPTIONS(reboot_options) = {
@@ -113,6 +116,8 @@ const struct cli_command host_commands[] = {
      "also after an interruption. Other results are updated, current, pending, failed, or unknown "
      "if it is not in `host list`. Each step may take up to --timeout, which here is 20 minutes by "
      "default.\n"
+     "--shutdown-at is as for `node drain`, but the node stays in service, and its VMs run on, "
+     "until you repeat the command within a day after that time.\n"
      "Example:\n"
      "  tccpctl host update --all --image member.efi --image node.efi",
      update_options, host_update_run},

@@ -232,7 +232,7 @@ TESTS += %D%/recovery/rolled_back.bats
 TESTS += %D%/recovery/cluster_backup.bats
 LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats
 # The printed hints are run in the states that print them.
-TESTS += %D%/operations/hints.bats
+TESTS += %D%/operations/hints.bats %D%/operations/maintenance.bats
 # The backup is from before one or several rotations.
 TESTS += %D%/recovery/lost_epochs.bats
 LONG_TESTS += %D%/recovery/lost_epochs_closed.bats
@@ -310,7 +310,7 @@ tests/system/images/ordinary_images.log: TEST_LIMIT_S = 5400
 check_PROGRAMS += tests/support/tools/init_end
 tests_support_tools_init_end_LDADD = lib/predict/libpredict.a $(LINK_HOST)
 TESTS += %D%/closed_hosts/host.bats
-LONG_TESTS += %D%/closed_hosts/host_update.bats
+LONG_TESTS += %D%/closed_hosts/host_update.bats %D%/closed_hosts/site_month.bats
 
 # Closed members, without booting a host.
 TESTS += %D%/closed_hosts/closed_member.bats %D%/closed_hosts/rollback.bats

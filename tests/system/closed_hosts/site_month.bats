@@ -23,12 +23,12 @@ setup() {
     [ ! -f "$perimeter_place" ] || cd "$perimeter/desk" || return
 }
 
-carol() {
+as_owner() {
     operator "$@" --identity "$perimeter/desk/carol.key"
 }
 
 web_is() {
-    carol vm get web -o json | jq -e "$1"
+    as_owner vm get web -o json | jq -e "$1"
 }
 
 version_of() {
@@ -45,11 +45,15 @@ reference_count() {
     site_set customers '{"carol.key.pub"}'
     printf '[node n%d]\naddresses = {"192.0.2.2%d/24"}\n' 1 1 2 2 >>site.conf
     site_found tc1 n1 n2
-    carol user enroll --wait
+    # A node keeps an image only after starting QEMU, which an ordinary agent tries only if it accepts migrations.
+    for name in n1 n2; do
+        echo "migration-address = \"$(host_address $name):7442\"" >>"$perimeter/$name/nodeagent.conf"
+    done
+    as_owner user enroll --wait
     small_guest_build idle idle.raw
-    carol image seal idle.raw --out "$perimeter/image" --memory 32M --vcpu 1 --no-kernel-profile
-    eventually 60 n1 -- carol vm launch "$perimeter/image" --name web --node n1 --dry-run
-    carol vm launch "$perimeter/image" --name web --node n1 --needs-strict --wait
+    as_owner image seal idle.raw --out "$perimeter/image" --memory 32M --vcpu 1 --no-kernel-profile
+    eventually 60 n1 -- as_owner vm launch "$perimeter/image" --name web --node n1 --dry-run
+    as_owner vm launch "$perimeter/image" --name web --node n1 --needs-strict --wait
     web_is .disk_lasts
 }
 
@@ -84,5 +88,5 @@ reference_count() {
     [ "$(version_of n1)" = 2 ]
     [ "$(reference_count)" = 1 ]
     eventually 60 n1 tc1 -- web_is '.state == "running" and .shutdown == null'
-    carol vm proof get web --needs-strict --wait
+    as_owner vm proof get web --needs-strict --wait
 }
