@@ -81,6 +81,7 @@ has_backup_files() {
 @test "site test passes on a working site, leaves nothing behind, and reports no name or address" {
     leading=$(leader)
     run --separate-stderr site_test --change-leader -o json
+    # shellcheck disable=SC2154  # run sets it
     echo "$stderr"
     if grep -q host-swaps report.json; then
         # This machine swaps, which the test rightly reports.
@@ -128,6 +129,19 @@ has_backup_files() {
     results_are skipped failed skipped skipped skipped skipped skipped skipped passed
     reason_is launch 'image seal: not-found'
     reason_is restore 'the launch has failed'
+    nothing_is_left
+}
+
+# Without a file system on its disk, the guest writes only to its memory.
+@test "a backup that boots but lacks what the guest wrote fails the restore" {
+    only_with_all
+    cp -r guest forgetful
+    rm -f forgetful/disk.raw report.json
+    truncate -s 1M forgetful/disk.raw
+    run perimeter_ctl site test forgetful --customer carol.key --out report.json
+    echo "$output"
+    [[ $output == *'the disk lacks what the guest wrote'* ]]
+    jq -e '(.steps[-3:] | map(.result)) == ["passed", "failed", "passed"]' report.json
     nothing_is_left
 }
 
