@@ -232,7 +232,7 @@ TESTS += %D%/recovery/rolled_back.bats
 TESTS += %D%/recovery/cluster_backup.bats
 LONG_TESTS += %D%/recovery/cluster_backup_faults.bats %D%/recovery/cluster_backup_vms.bats
 # The printed hints are run in the states that print them.
-TESTS += %D%/operations/hints.bats %D%/operations/maintenance.bats
+TESTS += %D%/operations/hints.bats %D%/operations/site_test.bats %D%/operations/maintenance.bats
 # The backup is from before one or several rotations.
 TESTS += %D%/recovery/lost_epochs.bats
 LONG_TESTS += %D%/recovery/lost_epochs_closed.bats
