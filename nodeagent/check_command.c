@@ -66,7 +66,9 @@ static void agent_check(struct checkup *checkup, const struct nodeagent_config *
     OWN(tpm) struct tpm *tpm = NULL;
     OWN(tpm_identity) struct tpm_identity identity = {0};
 
-    (void)checkup_tpm(checkup, source, is_running, &tpm, &identity);
+    if (checkup_tpm(checkup, source, is_running, &tpm, &identity)) {
+        checkup_tpm_owner(checkup, source->tcti, tpm, false);
+    }
     if (config->image_ca_path) {
         (void)checkup_file(checkup, "image-ca", config->image_ca_path);
     }

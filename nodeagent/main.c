@@ -52,6 +52,8 @@ enum {
     SHUTDOWN_POLL_MS = 100,
     TRY_ROUNDS = 2,     /* how often `--try` asks each member */
     TPM_PATIENCE_S = 3, /* at the end; less than what a launcher has (launcher.h) */
+    /* A closed node that gave up on its RSA key would begin it again at each attempt. */
+    UNLOCK_TPM_PATIENCE_S = 300,
 };
 #define CONFIG_PATH "/etc/tccp/nodeagent.conf"
 #define MEMORY_NAME "perimeter-memory"
@@ -246,7 +248,8 @@ static void program_stop(void *argument)
         registrant_stop(program->registrant);
     }
     if (program->host) {
-        daemon_end_within(TPM_PATIENCE_S);
+        daemon_end_within(program->options->init_link >= 0 ? UNLOCK_TPM_PATIENCE_S
+                                                           : TPM_PATIENCE_S);
         storage_watch_close(TAKE(program->storage)); /* A mount can hang as a TPM can. */
         drive_watch_close(TAKE(program->drives));
         ceph_pool_free(TAKE(program->pool));

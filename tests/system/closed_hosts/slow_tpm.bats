@@ -83,15 +83,17 @@ node_keeps_its_lease() {
 }
 
 @test "with 300 ms for each command, members elect a leader with two writes each, and no lease is lost" {
-    local name terms renewal
+    local name terms renewal start
 
     found 0
     leader_choose
     slow delay 300 tc1 tc2 tc3 n1
     truncate -s 0 "$run"/*-tpm.log
     renewal=$(perimeter_json .renewal node get n1)
+    start=$(date +%s%3N)
     process_signal "$dead" -KILL
     eventually 60 "${survivors[@]}" -- others_lead "$dead"
+    echo "# a new leader serves after $(($(date +%s%3N) - start)) ms" >&3
     eventually 60 n1 -- node_renewed_after n1 "$renewal"
     [ "$(perimeter_json .registration node get n1)" = "$registration" ]
     refute perimeter_logged n1 registration-lost

@@ -45,6 +45,19 @@ TEST(a_refused_event_is_named_until_only_the_network_has_failed_for_a_while)
     expect(&facts, 0, "wrong-network", "a:1: timed out");
 }
 
+TEST(the_times_of_the_tpm_outlast_a_restart_of_the_service)
+{
+    const struct host_facts facts =
+        facts_of(LINE("tcd", "tpm-times command_ms=9 quote_ms=700 counter_ms=40 ek_ms=300")
+                     LINE("tcd", "running member=tc1")
+                         LINE("tcd", "tpm-times command_ms=8 quote_ms=0 counter_ms=50 ek_ms=0"));
+
+    assert_int_equal(facts.history.tpm_times.command_ms, 8);
+    assert_int_equal(facts.history.tpm_times.quote_ms, 700);
+    assert_int_equal(facts.history.tpm_times.counter_ms, 50);
+    assert_int_equal(facts.history.tpm_times.ek_ms, 300);
+}
+
 TEST(a_volume_stays_locked_through_further_registrations_until_it_is_mounted)
 {
     struct host_facts facts =
