@@ -2,8 +2,9 @@
 SYSTEMD_UNITS = packaging/systemd/tcd.service packaging/systemd/nodeagent.service packaging/systemd/tccp-launcher.service
 noinst_DATA = $(SYSTEMD_UNITS)
 systemdunitdir = $(prefix)/lib/systemd/system
-USER_UNITS =
+USER_UNITS = packaging/systemd/tccp-site-backup@.service
 userunitdir = $(prefix)/lib/systemd/user
+dist_userunit_DATA = packaging/systemd/tccp-site-backup@.timer
 sysusersdir = $(prefix)/lib/sysusers.d
 dist_sysusers_DATA = packaging/systemd/tccp.sysusers.conf
 sysctldir = $(prefix)/lib/sysctl.d

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { WORD_COUNT_MAX = 64 };
+enum { WORD_COUNT_MAX = 64, MTU_DEFAULT = 1500 };
 
 /* --- rates: powers of 1000, as networks count --- */
 
@@ -174,6 +174,45 @@ enum exit_code network_options_check(const struct cli *cli)
     struct words dns = {0}, customers = {0};
 
     return options_take(cli, &add, &dns, &customers);
+}
+
+/* Returns the same text for all spellings of one range or address. */
+static struct phrase canonical(const char *text, size_t size)
+{
+    struct ip_address address;
+    struct ip_range range;
+
+    if (ip_address_parse(view_string(text), &address)) {
+        return phrase_of("%s", ip_address_show(&address).text);
+    }
+    return phrase_of(
+        "%s", ip_range_parse(view_string(text), size, &range) ? text : ip_range_show(&range).text);
+}
+
+static struct phrase settings_text(const Tccp__NetworkAdd *add)
+{
+    struct phrase text =
+        phrase_of("%s %s %s %s %" PRIu64 " %u", canonical(add->range, IP4_SIZE).text,
+                  canonical(add->gateway, IP4_SIZE).text, canonical(add->range6, IP6_SIZE).text,
+                  canonical(add->gateway6, IP6_SIZE).text, add->rate, add->mtu ?: MTU_DEFAULT);
+
+    for (size_t i = 0; i < add->n_dns; i++) {
+        text = phrase_of("%s %s", text.text, canonical(add->dns[i], IP4_SIZE).text);
+    }
+    return text;
+}
+
+bool network_options_match(const struct cli *cli, const Tccp__NetworkAdd *present)
+{
+    Tccp__NetworkAdd add = TCCP__NETWORK_ADD__INIT;
+    struct words dns = {0}, customers = {0};
+
+    if (options_take(cli, &add, &dns, &customers) != EXIT_DONE) {
+        return false;
+    }
+    add.dns = dns.pointers;
+    add.n_dns = dns.count;
+    return strcmp(settings_text(&add).text, settings_text(present).text) == 0;
 }
 
 static void added_note(const struct cli *cli, const Tccp__NetworkAdd *add)

@@ -285,7 +285,8 @@ OPTIONS(ete_approve_options) = {
     {"closed-since", 0, "EPOCH", "vouch for the closed epochs from before this key took part"},
     {"with", 0, "FILE", "review this further policy, which the site does not manage; repeatable"},
     {"backup", 0, "FILE", "test your share with this backup, instead of the approval's"},
-    {"allow-behind", 0, NULL, "as for `ete endorse`"},
+    {"allow-behind", 0, NULL, "go on although your last manifest is not in force"},
+    {"era", 0, "NUMBER", "as for `ete recover`"},
     {"adopt", 0, NULL, "first trust the TPMs and firmware of the manifest in force, once"},
     {"allow-unseen", 0, NULL, "as for `ete sign`"},
     {"unpack", 0, "DIR", "only write the file's parts to DIR, so that you can read them"},
@@ -440,8 +441,10 @@ const struct cli_command ete_commands[] = {
      "endorsement.",
      NULL, ete_challenge},
     {"ete", "approve", "FILE", 1, 1, "review and sign what `site apply` asks for",
-     "FILE holds a manifest or a request for an endorsement, with everything that its review "
-     "needs. The command makes all the checks of `ete sign` or `ete endorse`, shows what you are "
+     "FILE holds a manifest, or a request for an endorsement or a recovery, with everything that "
+     "its review "
+     "needs. The command makes all the checks of `ete sign`, `ete endorse` or `ete recover`, shows "
+     "what you are "
      "about to sign, and adds your signature to FILE. It works offline.\n"
      "The manifest is checked against your inventory (`ete inventory`) and your own builds of the "
      "images. If a build is missing, the command says how to make it.\n"

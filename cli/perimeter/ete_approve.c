@@ -2,7 +2,8 @@
  * `ete approve`: reviews and signs an approval from `site apply`. Offline.
  *
  * Invariants:
- * - It makes no decision of its own. It unpacks the files, and runs `ete sign` or `ete endorse`.
+ * - It makes no decision of its own. It unpacks the files, and runs `ete sign`, `ete endorse` or
+ *   `ete recover`.
  * - The images, the inventory, the challenge and the root come from the key holder, and never from
  *   the approval. There is always a member image, so the epoch is checked as closed.
  */
@@ -16,6 +17,7 @@
 #include "lib/perimeter/approval.h"
 #include "lib/perimeter/strict_mode.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -129,6 +131,7 @@ static enum exit_code parts_unpack(struct approving *job)
 
     CLI_TRY(part_give(job, NULL, "manifest", approval->manifest));
     CLI_TRY(part_give(job, NULL, "request", approval->request));
+    CLI_TRY(part_give(job, NULL, "recovery", approval->recovery));
     CLI_TRY(part_give(job, is_manifest ? "bundle" : "manifest", BUNDLE_NAME, approval->bundle));
     CLI_TRY(part_give(job, "closed", "statement", approval->closed));
     CLI_TRY(strict_unpack(job));
@@ -211,6 +214,23 @@ static enum exit_code renewal_review(const struct approving *job, struct view le
     return EXIT_DONE;
 }
 
+/* The operator has chosen the manifest, and an older one could bring back a revoked host. */
+static enum exit_code recovery_manifest_review(const struct approving *job, struct view ledger,
+                                               const struct manifest *manifest)
+{
+    const uint64_t last = ledger_highest(ledger, LEDGER_MANIFEST);
+
+    if (option_is_set(job->cli, "allow-behind") || manifest->version > last ||
+        ledger_has(ledger, LEDGER_MANIFEST, last, &manifest->digest)) {
+        return EXIT_DONE;
+    }
+    return report(job->cli, EXIT_UNTRUSTED,
+                  "if the key holders agree that yours was never applied, add --allow-behind",
+                  "the recovery is for manifest %" PRIu64
+                  ", which is not the last one that this key has signed (version %" PRIu64 ")",
+                  manifest->version, last);
+}
+
 static enum exit_code history_review(struct approving *job)
 {
     OWN(manifest_file) struct manifest_file file = {.manifest = NULL};
@@ -221,6 +241,9 @@ static enum exit_code history_review(struct approving *job)
     }
     CLI_TRY(manifest_file_load(job->cli, phrase_of("%s/" BUNDLE_NAME, job->directory).text, &file));
     CLI_TRY(ledger_load(job->cli, job->key_path, &ledger));
+    if (job->approval->recovery.len > 0) {
+        return recovery_manifest_review(job, bytes_view(&ledger), file.manifest);
+    }
     return job->approval->manifest.len > 0
                ? previous_give(job, bytes_view(&ledger), file.manifest)
                : renewal_review(job, bytes_view(&ledger), file.manifest);
@@ -254,7 +277,12 @@ static enum exit_code inner_run(struct approving *job)
     if (output < 0 || dup2(nothing, STDOUT_FILENO) < 0) {
         return report_errno(job->cli, "redirect", "standard output");
     }
-    exit_code = job->approval->manifest.len > 0 ? ete_sign(&job->inner) : ete_endorse(&job->inner);
+    if (job->approval->recovery.len > 0) {
+        exit_code = ete_recover(&job->inner);
+    } else {
+        exit_code =
+            job->approval->manifest.len > 0 ? ete_sign(&job->inner) : ete_endorse(&job->inner);
+    }
     (void)fflush(stdout);
     (void)dup2(output, STDOUT_FILENO);
     return exit_code;
@@ -269,13 +297,11 @@ static enum exit_code signatures_store(const struct approving *job, const char *
     const struct phrase closed_path = phrase_of("%s" CLOSED_MEMBERS_SUFFIX, signed_path.text);
     const struct phrase strict_path = phrase_of("%s" STRICT_SUFFIX, signed_path.text);
     const struct client_context *client = &job->cli->client;
-    OWN(signed_document) Tccp__SignedDocument *document = NULL;
     OWN(bytes) struct bytes content = {0}, statement = {0}, strict = {0}, packed = {0};
     OWN(value) struct value *object = value_object();
     Tccp__Approval approval = *job->approval;
     bool is_complete;
 
-    CLI_TRY(signed_document_load_locked(job->cli, signed_path.text, &document));
     CLI_TRY(file_load(client, signed_path.text, APPROVAL_SIZE_MAX, &content));
     if (file_exists(closed_path.text)) {
         CLI_TRY(file_load(client, closed_path.text, APPROVAL_SIZE_MAX, &statement));
@@ -289,11 +315,11 @@ static enum exit_code signatures_store(const struct approving *job, const char *
     CLI_TRY(cli_check(job->cli, "pack the approval",
                       protobuf_pack(&approval.base, APPROVAL_SIZE_MAX, &packed)));
     CLI_TRY(file_rewrite(client, path, bytes_view(&packed)));
-    is_complete = document->n_signatures >= job->root.root.threshold;
+    is_complete = approval_signature_count(&approval) >= job->root.root.threshold;
     note(job->cli, "Give %s to %s.", path, is_complete ? "the operator" : "the next key holder");
     value_set_string(object, "file", path);
-    value_set_string(object, "document", approval.manifest.len > 0 ? "manifest" : "endorsement");
-    value_set_number(object, "signatures", document->n_signatures);
+    value_set_string(object, "document", approval_subject(&approval));
+    value_set_number(object, "signatures", approval_signature_count(&approval));
     value_set_number(object, "threshold", job->root.root.threshold);
     value_set_bool(object, "complete", is_complete);
     return output_object(job->cli, object, columns);
@@ -340,15 +366,20 @@ enum exit_code ete_approve(struct cli *cli)
     }
     CLI_TRY(signing_key_path(cli, job.key_path));
     CLI_TRY(root_files_load(cli, job.key_path, &job.root));
-    if (approval_signature_count(approval) >= job.root.root.threshold) {
+    /* A backup from before a succession can need more shares than its order needs signatures. */
+    if (approval->recovery.len == 0 &&
+        approval_signature_count(approval) >= job.root.root.threshold) {
         return report(cli, EXIT_FAILED,
                       "give it to the operator; if you were asked to sign something new, ask for "
                       "the current file",
-                      "the %s in %s already has all its signatures",
-                      approval->manifest.len > 0 ? "manifest" : "endorsement", path);
+                      "the %s in %s already has all its signatures", approval_subject(approval),
+                      path);
     }
-    CLI_TRY(images_give(&job, "member", approval->member_versions, approval->n_member_versions));
-    CLI_TRY(images_give(&job, "node", approval->node_versions, approval->n_node_versions));
+    if (approval->recovery.len == 0) {
+        CLI_TRY(
+            images_give(&job, "member", approval->member_versions, approval->n_member_versions));
+        CLI_TRY(images_give(&job, "node", approval->node_versions, approval->n_node_versions));
+    }
     (void)snprintf(job.directory, sizeof job.directory, "/tmp/tccp-approval-XXXXXX");
     job.is_temporary = mkdtemp(job.directory) != NULL;
     if (!job.is_temporary) {

@@ -9,12 +9,11 @@
 #include "lib/client/base/words.h"
 
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* This record names the perimeter for which images have been built. */
-#define BUILT_FOR "built-for"
 #define HINT_RESTORE "restore it from your copy of the site's directory"
 
 enum { API_PORT = 7440 };
@@ -28,6 +27,37 @@ enum exit_code site_wait(struct site *site, const char *code, const char *format
     va_end(arguments);
     site->waits_for = code;
     return EXIT_NOT_READY;
+}
+
+bool site_will(const struct site *site, const char *format, ...)
+{
+    struct phrase text;
+    struct value *row;
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text.text, sizeof text.text, format, arguments);
+    va_end(arguments);
+    if (!site->plan) {
+        note(site->cli, "Next: %s.", text.text);
+        return true;
+    }
+    row = value_object();
+    value_set_string(row, "change", text.text);
+    value_add(site->plan, row);
+    return false;
+}
+
+enum exit_code site_enter(struct site *site)
+{
+    const char *path = argument_at(site->cli, 0);
+    char directory[PATH_MAX];
+
+    CLI_TRY(site_file_load(site->cli, path, &site->file));
+    site->identity = site_string(site, "identity");
+    (void)snprintf(directory, sizeof directory, "%s", path);
+    return chdir(dirname(directory)) == 0 ? EXIT_DONE
+                                          : report_errno(site->cli, "enter the directory of", path);
 }
 
 enum exit_code site_run_step(const struct site *site, struct site_step *step, const char *out_path,
@@ -55,7 +85,7 @@ enum exit_code site_run_step(const struct site *site, struct site_step *step, co
     if (context) {
         site_step_add(&whole, "--context %s", context);
     }
-    site_step_add(&whole, "--identity %s", site_string(site, "identity"));
+    site_step_add(&whole, "--identity %s", site->identity);
     if (!has_format) {
         site_step_add(&whole, "--output table");
     }
@@ -75,6 +105,21 @@ enum exit_code site_run(const struct site *site, const char *format, ...)
     site_step_add_list(&step, format, arguments);
     va_end(arguments);
     return site_run_step(site, &step, NULL, false);
+}
+
+bool site_try(const struct site *site, const char *words, struct client_failure *ret_failure)
+{
+    OWN(site_step) struct site_step step = {0};
+    struct cli silent = *site->cli;
+    struct site quiet = *site;
+
+    silent.client.failure = ret_failure;
+    quiet.cli = &silent;
+    for (const char *word = words; *word; word += strspn(word, " ")) {
+        site_step_add(&step, "%s", phrase_of("%.*s", (int)strcspn(word, " "), word).text);
+        word += strcspn(word, " ");
+    }
+    return site_run_step(&quiet, &step, NULL, false) == EXIT_DONE;
 }
 
 struct phrase site_recall(const char *name)
@@ -135,6 +180,10 @@ static enum exit_code identity_prepare(struct site *site, const char *passphrase
                                        : HINT_RESTORE,
                       "the operator's key %s is missing, but %s.pub exists", path, path);
     }
+    if (!file_exists(path) && site->plan) {
+        (void)site_will(site, "create the operator's key %s", path);
+        return EXIT_DONE;
+    }
     if (!file_exists(path)) {
         note(site->cli, "Creating the operator's key %s.", path);
         site_step_add(&step, "user new %s --out %s", site_user_name(path).text, path);
@@ -191,7 +240,7 @@ static const char *root_difference(const struct site *site, const struct perimet
 
 static enum exit_code root_compare(const struct site *site, const struct root_files *files)
 {
-    const struct phrase built_for = site_recall(BUILT_FOR);
+    const struct phrase built_for = site_recall(SITE_BUILT_FOR);
     struct perimeter_root first;
     const char *key;
 
@@ -215,13 +264,31 @@ static enum exit_code root_compare(const struct site *site, const struct root_fi
     return EXIT_DONE;
 }
 
+/* The holders are there to check the operator. The root cannot be corrected afterwards. */
+static enum exit_code holders_check(const struct site *site)
+{
+    const struct config_file *keys = site->file.keys;
+
+    for (size_t i = 0; site->key && i < config_list_size(keys, "key-holders"); i++) {
+        const char *path = config_list_item(keys, "key-holders", i);
+        OWN(public_key) struct public_key *key = NULL;
+
+        CLI_TRY(public_key_load(&site->cli->client, path, &key));
+        if (view_equal(public_key_spki(key), private_key_spki(site->key))) {
+            return report(site->cli, EXIT_FAILED, "each holder runs `tccpctl ete new-key`",
+                          "key-holders: %s is the operator's own key", path);
+        }
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code root_prepare(struct site *site)
 {
     const struct config_file *keys = site->file.keys;
     OWN(root_files) struct root_files root = {.succession_count = 0};
     OWN(site_step) struct site_step step = {0};
 
-    if (!file_exists(SITE_ROOT) && *site_recall(BUILT_FOR).text) {
+    if (!file_exists(SITE_ROOT) && *site_recall(SITE_BUILT_FOR).text) {
         return report(site->cli, EXIT_NOT_FOUND,
                       hint_or_start_over("get it from a key holder").text,
                       SITE_ROOT " is missing, and the images work only with that root");
@@ -238,6 +305,11 @@ static enum exit_code root_prepare(struct site *site)
         if (config_list_size(keys, "key-holders") == 0) {
             return report(site->cli, EXIT_FAILED, "each holder runs `tccpctl ete new-key`",
                           "key-holders names no public key");
+        }
+        CLI_TRY(holders_check(site));
+        if (site->plan) {
+            (void)site_will(site, "create " SITE_ROOT);
+            return EXIT_DONE;
         }
         CLI_TRY(site_run_step(site, &step, NULL, false));
         note(site->cli, "Created " SITE_ROOT ". Each key holder needs it beside their key.");
@@ -258,7 +330,7 @@ static enum exit_code signing_key_prepare(const struct site *site)
     if (file_exists(key) || file_exists(certificate)) {
         return EXIT_DONE;
     }
-    if (*site_recall(BUILT_FOR).text) {
+    if (*site_recall(SITE_BUILT_FOR).text) {
         return report(site->cli, EXIT_NOT_FOUND, hint_or_start_over(HINT_RESTORE).text,
                       "the Secure Boot key %s is missing, and hosts would not boot an image with "
                       "a new one",
@@ -313,10 +385,14 @@ enum exit_code site_images_prepare(const struct site *site)
                       "name a checkout of TCCP, by its full path or relative to the site file",
                       "%s", error);
     }
+    if (site->plan) {
+        (void)site_will(site, "build the images of version %s", version);
+        return EXIT_DONE;
+    }
     CLI_TRY(signing_key_prepare(site));
     note(site->cli, "Building the images of version %s.", version);
     CLI_TRY(site_step_run(site->cli, &step, &(struct step_setup){.is_shown = true}));
-    CLI_TRY(site_remember(site, BUILT_FOR, site->perimeter));
+    CLI_TRY(site_remember(site, SITE_BUILT_FOR, site->perimeter));
     note(site->cli,
          "The key holders build them too, from the same sources:\n  appliance/build --perimeter %s "
          "--version %s --variant %s%s --out images/%s",

@@ -10,6 +10,7 @@
 #ifndef TCCP_CLI_SITE_H
 #define TCCP_CLI_SITE_H
 
+#include "cli/common/value.h"
 #include "cli/site/site_file.h"
 #include "cli/site/site_step.h"
 
@@ -18,6 +19,10 @@
 
 #define SITE_ROOT "ete/perimeter.root"
 #define SITE_BUNDLE "state/bundle.tccp"
+/* The statements that belong to SITE_BUNDLE have this name, with their suffixes. */
+#define SITE_KEPT "state/in-force"
+/* This record names the perimeter for which images have been built. */
+#define SITE_BUILT_FOR "built-for"
 /* The record of the last manifest that the key holders were asked to sign. */
 #define SITE_ISSUED_VERSION "issued-version"
 /* The options of a command that may have to wait for a host or for the coordinator. */
@@ -28,6 +33,7 @@ struct site {
     struct site_file file;
     struct secret passphrase;
     struct private_key *key; /* The operator's. */
+    const char *identity;    /* The path of the key with which the steps run. */
     struct digest perimeter_id;
     struct perimeter_root
         root; /* It has the successions of ete/ or of the bundle, if those are more. */
@@ -37,6 +43,13 @@ struct site {
     bool lacks_strict_statement;
     /* This run has left nodes on an older image, because their VMs cannot move. */
     bool is_update_blocked;
+    bool is_down; /* The coordinator cannot be asked in this pass. */
+    /* With `site recover`: the member that continues, and the full paths of the options' files. */
+    const char *survivor;
+    char backup_path[PATH_MAX], audit_path[PATH_MAX];
+    struct value *plan; /* With --dry-run, this list receives the changes instead of the site. */
+    bool has_applied_users;
+    struct phrase unapplied; /* The last edit that was refused. The rest of the work goes on. */
     /* What the site waits for, as a stable code and as a sentence. The code is NULL otherwise. */
     const char *waits_for;
     struct phrase waiting;
@@ -62,11 +75,19 @@ uint64_t site_images_epoch(const struct site *site);
 PRINTF_LIKE(3, 4)
 enum exit_code site_wait(struct site *site, const char *code, const char *format, ...);
 
+/* Announces a change, and returns whether to make it. A dry run only adds it to the plan. */
+PRINTF_LIKE(2, 3) bool site_will(const struct site *site, const char *format, ...);
+
+/* Loads the file of the command's first argument, and enters its directory. */
+enum exit_code site_enter(struct site *site);
+
 /* Runs tccpctl as the operator, with these words after its name. Unless they name an address, it
  * gets those of the members. */
 enum exit_code site_run_step(const struct site *site, struct site_step *step, const char *out_path,
                              bool is_shown);
 PRINTF_LIKE(2, 3) enum exit_code site_run(const struct site *site, const char *format, ...);
+/* Returns whether the step has worked, and reports nothing. */
+bool site_try(const struct site *site, const char *words, struct client_failure *ret_failure);
 
 /* Small files in state/. A missing one reads as an empty text. */
 struct phrase site_recall(const char *name);

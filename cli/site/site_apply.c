@@ -2,9 +2,11 @@
 #include "cli/common/output.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/site/site_approval.h"
+#include "cli/site/site_backups.h"
 #include "cli/site/site_check.h"
 #include "cli/site/site_init.h"
 #include "cli/site/site_manifest.h"
+#include "cli/site/site_rescue.h"
 #include "cli/site/site_rotation.h"
 #include "cli/site/site_users.h"
 
@@ -16,7 +18,6 @@
 #include "lib/transport/timer.h"
 
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -72,24 +73,39 @@ static enum exit_code perimeter_fetch(struct site *site)
     return site_strict_remember(site, bytes_view(&shown));
 }
 
+static enum exit_code bundle_adopt(struct site_pass *pass)
+{
+    bundle_cleanup(&pass->bundle);
+    pass->bundle = NULL;
+    CLI_TRY(bundle_read_saved(pass->site, &pass->bundle));
+    pass->threshold = pass->bundle ? pass->bundle->root.threshold : pass->site->root.threshold;
+    if (pass->bundle && pass->bundle->has_endorsement) {
+        pass->site->endorsed_until_s = pass->bundle->endorsement.not_after_s;
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code perimeter_read(struct site_pass *pass)
 {
     struct site *site = pass->site;
 
     pass->is_founded = *site_recall("founded").text;
+    site->is_down = false;
+    CLI_TRY(site_approval_pending(site, &pass->pending));
     if (pass->is_founded && !site_rotation_is_under_way()) {
         /* A corrected setting may be what the coordinator needs in order to answer. */
         CLI_TRY(site_hosts_configure(site, pass->hosts));
+        CLI_TRY(bundle_adopt(pass));
+        CLI_TRY(site_rescue(pass));
+        if (pass->has_changed) {
+            return EXIT_DONE;
+        }
         CLI_TRY(perimeter_fetch(site));
     }
-    CLI_TRY(bundle_read_saved(site, &pass->bundle));
+    CLI_TRY(bundle_adopt(pass));
     if (!pass->bundle) {
-        pass->threshold = site->root.threshold;
         return EXIT_DONE;
     }
-    pass->threshold = pass->bundle->root.threshold;
-    site->endorsed_until_s =
-        pass->bundle->has_endorsement ? pass->bundle->endorsement.not_after_s : 0;
     CLI_TRY(site_strict_check_file(site));
     CLI_TRY(site_strict_check_perimeter(site, pass->bundle->manifest));
     if (pass->bundle->manifest->epoch > site_epoch(site)) {
@@ -272,6 +288,14 @@ static enum exit_code renew(struct site_pass *pass)
 
 /* --- a site that runs --- */
 
+static enum exit_code edits_check(const struct site *site)
+{
+    return *site->unapplied.text
+               ? report(site->cli, EXIT_FAILED, "", "an edit of the site file is refused: %s",
+                        site->unapplied.text)
+               : EXIT_DONE;
+}
+
 static const struct site_host *outdated_find(const struct site_pass *pass)
 {
     for (size_t i = 0; i < pass->hosts->count; i++) {
@@ -413,7 +437,7 @@ static enum exit_code maintain(struct site_pass *pass)
     }
     CLI_TRY(site_hosts_configure(pass->site, pass->hosts));
     CLI_TRY(site_strict_restore(pass->site, &pass->policy));
-    CLI_TRY(site_users_add(pass->site));
+    CLI_TRY(site_users_apply(pass->site));
     if (!is_renewing) {
         CLI_TRY(site_manifest_settle(pass));
     }
@@ -436,7 +460,6 @@ static enum exit_code rotate(struct site_pass *pass)
         CLI_TRY(site_rotation_check(pass->site, pass->hosts));
     }
     CLI_TRY(site_policy_make(pass->site, pass->hosts, &pass->policy));
-    CLI_TRY(site_approval_pending(pass->site, &pass->pending));
     if (site_pass_asks_for_next_epoch(pass)) {
         if (site_strict_proposal(pass->site, &pass->policy, SITE_OCCASION_NEW_EPOCH) == STRICT_ON &&
             !site_strict_images_are_fit(pass->site, &pass->policy)) {
@@ -456,6 +479,9 @@ static enum exit_code pass_run(struct site_pass *pass)
 {
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
     CLI_TRY(perimeter_read(pass));
+    if (pass->has_changed) {
+        return EXIT_DONE;
+    }
     if (site_pass_asks_for_next_epoch(pass) || site_rotation_is_under_way()) {
         return rotate(pass);
     }
@@ -469,7 +495,6 @@ static enum exit_code pass_run(struct site_pass *pass)
         CLI_TRY(hosts_await(pass, false));
     }
     CLI_TRY(site_policy_make(pass->site, pass->hosts, &pass->policy));
-    CLI_TRY(site_approval_pending(pass->site, &pass->pending));
     if (pass->is_founded) {
         return maintain(pass);
     }
@@ -480,6 +505,65 @@ static enum exit_code pass_run(struct site_pass *pass)
         pass->pending = NULL;
     }
     return pass->has_changed ? EXIT_DONE : found(pass);
+}
+
+/* --- a dry run --- */
+
+static enum exit_code running_site_plan(struct site_pass *pass)
+{
+    struct site *site = pass->site;
+    const char *version = site_string(site, "version");
+    const char *challenge = option_value(site->cli, "challenge");
+
+    if (site_pass_asks_for_next_epoch(pass) || site_rotation_is_under_way()) {
+        (void)site_will(site, "replace the seed, for which every member needs a new drive");
+        return EXIT_DONE;
+    }
+    CLI_TRY(site_users_apply(site));
+    if (file_exists(phrase_of("images/%s", version).text)) {
+        CLI_TRY(site_policy_make(site, pass->hosts, &pass->policy));
+        CLI_TRY(site_manifest_plan(pass));
+    } else {
+        (void)site_will(site, "have the next manifest signed, which allows those images");
+    }
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (*host->version && strcmp(host->version, version) != 0) {
+            (void)site_will(site, "update %s from version %s to %s", host->section->name,
+                            host->version, version);
+        }
+    }
+    if (outdated_find(pass)) {
+        (void)site_will(site, "have the old images withdrawn");
+    }
+    if (challenge && strcmp(challenge, site_recall("challenge").text) != 0) {
+        (void)site_will(site, "have the endorsement renewed");
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code plan_show(struct site *site, struct site_hosts *hosts)
+{
+    static const struct column columns[] = {{"CHANGE", "change", 0}, {NULL, NULL, 0}};
+    OWN(site_pass) struct site_pass pass = {.site = site, .hosts = hosts};
+    enum exit_code exit_code = EXIT_DONE;
+
+    CLI_TRY(site_hosts_survey(site, hosts));
+    if (*site_recall("founded").text) {
+        exit_code = perimeter_read(&pass);
+    }
+    CLI_TRY(site->waits_for ? EXIT_DONE : exit_code);
+    CLI_TRY(site_hosts_make_drives(site, hosts));
+    if (site->waits_for) {
+        (void)site_will(site, "wait: %s", site->waiting.text);
+    } else if (!pass.is_founded) {
+        (void)site_will(site, "have the manifest and the seed signed, and found the coordinator");
+    } else if (!site->is_down) {
+        CLI_TRY(running_site_plan(&pass));
+    }
+    CLI_TRY(output_list(site->cli, site->plan, columns));
+    return edits_check(site);
 }
 
 /* --- the command --- */
@@ -559,6 +643,7 @@ static enum exit_code outcome_show(const struct site *site)
     OWN(value) struct value *object = value_object();
 
     if (!site->waits_for) {
+        CLI_TRY(edits_check(site));
         note(site->cli, "The site is as its file says. client.conf has the settings for its users, "
                         "and `. ./operator.env` sets yours.");
     }
@@ -575,25 +660,46 @@ static enum exit_code outcome_show(const struct site *site)
                            : EXIT_DONE;
 }
 
+/* The command leaves the directory to which the option's path is relative. */
+static enum exit_code path_resolve(const struct cli *cli, const char *option,
+                                   char ret_path[PATH_MAX])
+{
+    const char *path = option_value(cli, option);
+
+    return !path || realpath(path, ret_path) ? EXIT_DONE : report_errno(cli, "open", path);
+}
+
+static enum exit_code survivor_check(const struct site *site)
+{
+    if (site->survivor && !site_section_find(&site->file, SITE_SECTION_MEMBER, site->survivor)) {
+        return report(site->cli, EXIT_NOT_FOUND, "name the member that is to continue",
+                      "the site file has no section [member %s]", site->survivor);
+    }
+    if (site->survivor && (!*site_recall("founded").text || site_rotation_is_under_way())) {
+        return report(site->cli, EXIT_FAILED, "`tccpctl site apply` continues that",
+                      "the site is in the middle of its founding or of a rotation");
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
 {
     struct cli *cli = site->cli;
     const char *passphrase = option_value(cli, "passphrase-file");
-    char directory[PATH_MAX], passphrase_path[PATH_MAX];
+    char passphrase_path[PATH_MAX];
     uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
     OWN(bundle) struct bundle *bundle = NULL;
     OWN(fd) int lock = -1;
     struct view challenge;
 
     CLI_TRY(challenge_option(cli, buffer, &challenge));
-    CLI_TRY(site_file_load(cli, argument_at(cli, 0), &site->file));
     if (passphrase && *passphrase != '/' && realpath(passphrase, passphrase_path)) {
         passphrase = passphrase_path;
     }
-    (void)snprintf(directory, sizeof directory, "%s", argument_at(cli, 0));
-    if (chdir(dirname(directory)) != 0) {
-        return report_errno(cli, "enter the directory of", argument_at(cli, 0));
-    }
+    CLI_TRY(path_resolve(cli, "backup", site->backup_path));
+    CLI_TRY(path_resolve(cli, "audit", site->audit_path));
+    CLI_TRY(site_enter(site));
+    CLI_TRY(survivor_check(site));
     CLI_TRY(folder_make(&cli->client, "state"));
     lock = open("state", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
@@ -605,19 +711,27 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     CLI_TRY(site_check(site));
     CLI_TRY(bundle_read_saved(site, &bundle));
     CLI_TRY(site_strict_check_perimeter(site, bundle ? bundle->manifest : NULL));
-    CLI_TRY(site_users_write_context(site));
+    CLI_TRY(site->plan ? EXIT_DONE : site_users_write_context(site));
     CLI_TRY(site_users_write_environment(site));
     CLI_TRY(site_images_prepare(site));
-    CLI_TRY(site_strict_check_image(site));
     site_hosts_list(site, hosts);
+    if (site->plan) {
+        return plan_show(site, hosts);
+    }
+    CLI_TRY(site_strict_check_image(site));
     CLI_TRY(passes_run(site, hosts));
+    if (site->has_applied_users && !site->is_down &&
+        (!site->waits_for || strcmp(site->waits_for, "key-holders") != 0)) {
+        CLI_TRY(site_backups_review(site));
+    }
     CLI_TRY(site_users_write_context(site));
     return outcome_show(site);
 }
 
 static enum exit_code site_apply_run(struct cli *cli)
 {
-    struct site site = {.cli = cli};
+    OWN(value) struct value *plan = option_is_set(cli, "dry-run") ? value_list() : NULL;
+    struct site site = {.cli = cli, .survivor = argument_at(cli, 1), .plan = plan};
     struct site_hosts *hosts = calloc(1, sizeof *hosts);
     const enum exit_code exit_code =
         hosts ? site_apply(&site, hosts) : report_status(cli, "start", STATUS_NO_MEMORY);
@@ -629,7 +743,14 @@ static enum exit_code site_apply_run(struct cli *cli)
     return exit_code;
 }
 
+OPTIONS(recover_options) = {
+    {"backup", 0, "FILE", "restore this backup, because no member has survived"},
+    {"audit", 0, "FILE", "restore the later decisions in this audit export"},
+    {"challenge", 0, "HEX", "renew the endorsement with this challenge, if it has expired too"},
+    OPTIONS_END,
+};
 OPTIONS(apply_options) = {
+    {"dry-run", 0, NULL, "check the file, and only list what would change"},
     {"challenge", 0, "HEX", "at the end, renew the endorsement with this challenge"},
     {"accept", 0, "CONSEQUENCE", "as for `perimeter apply`; repeatable"},
     {"no-passphrase", 0, NULL, "do not encrypt the operator's key, if it has to be created"},
@@ -662,5 +783,23 @@ const struct cli_command site_commands[] = {
      "Example:\n"
      "  tccpctl site apply site.conf --wait",
      apply_options, site_apply_run},
+    {"site", "recover", "FILE MEMBER", 2, 2, "recover a site that has lost most or all members",
+     "MEMBER continues alone, with its own state or with that of --backup, for which it must be "
+     "empty. "
+     "All later changes are lost, so first try to bring the members back. The others must be off "
+     "or empty.\n"
+     "The key holders sign the file `approval` as usual. The command then asks you, carries the "
+     "recovery out, "
+     "and goes on like `site apply`. Repeat it after an interruption.\n"
+     "Examples:\n"
+     "  tccpctl site recover site.conf tc1 --wait\n"
+     "  tccpctl site recover site.conf tc1 --backup latest.backup --audit latest.audit --wait",
+     recover_options, site_apply_run},
+    {"site", "backup", "FILE", 1, 1, "fetch a backup of a site's coordinator",
+     "The command saves a backup and an export of the audit log in the site's backup-directory, "
+     "and deletes old ones "
+     "as `cluster expire-backups` does. It needs no passphrase. The user unit "
+     "tccp-site-backup@.timer runs it every hour.",
+     NULL, site_backup_run},
     {0},
 };

@@ -1,9 +1,14 @@
 #include "cli/site/site_approval.h"
 
+#include "cli/common/documents.h"
+
+#include "lib/base/message.h"
 #include "lib/client/base/files.h"
+#include "lib/perimeter/bundle.h"
 #include "lib/perimeter/manifest_text.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -39,12 +44,35 @@ static enum exit_code part_load(const struct site *site, struct approval_parts *
     return EXIT_DONE;
 }
 
+/* A site whose coordinator is down has only its copy. The holders' ledgers make up for a missing
+ * one. */
+static enum exit_code statement_load(const struct site *site, struct approval_parts *parts,
+                                     const char *kind, ProtobufCBinaryData *ret_data)
+{
+    const struct phrase kept = phrase_of(SITE_KEPT ".%s", kind);
+
+    if (site->is_down) {
+        return file_exists(kept.text) ? part_load(site, parts, kept.text, ret_data) : EXIT_DONE;
+    }
+    CLI_TRY(site_run(site, "perimeter show --allow-expired --%s " STATEMENT " --wait", kind));
+    return part_load(site, parts, STATEMENT, ret_data);
+}
+
+static enum exit_code pending_store(const struct site *site, const Tccp__Approval *approval)
+{
+    OWN(bytes) struct bytes packed = {0};
+
+    CLI_TRY(cli_check(site->cli, "pack the approval",
+                      protobuf_pack(&approval->base, APPROVAL_SIZE_MAX, &packed)));
+    site_approval_discard();
+    return file_store(&site->cli->client, PENDING, 0644, bytes_view(&packed));
+}
+
 static enum exit_code issue(const struct site *site, const struct site_policy *policy,
                             bool has_statement, enum strict_mode proposal,
                             struct approval_parts *parts, Tccp__Approval *approval)
 {
     struct word_set *members = &parts->member_versions, *nodes = &parts->node_versions;
-    OWN(bytes) struct bytes packed = {0};
 
     *members = policy->versions[IMAGE_MEMBER];
     *nodes = policy->versions[IMAGE_NODE];
@@ -69,18 +97,12 @@ static enum exit_code issue(const struct site *site, const struct site_policy *p
                       &parts->logs[approval->n_event_logs++]));
     }
     if (has_statement) {
-        CLI_TRY(site_run(site, "perimeter show --allow-expired --closed " STATEMENT " --wait"));
-        CLI_TRY(part_load(site, parts, STATEMENT, &approval->closed));
+        CLI_TRY(statement_load(site, parts, "closed", &approval->closed));
     }
     if (has_statement && site_strict_shown(site) != STRICT_OFF) {
-        CLI_TRY(site_run(site, "perimeter show --allow-expired --strict " STATEMENT STRICT_SUFFIX
-                               " --wait"));
-        CLI_TRY(part_load(site, parts, STATEMENT STRICT_SUFFIX, &approval->strict));
+        CLI_TRY(statement_load(site, parts, "strict", &approval->strict));
     }
-    CLI_TRY(cli_check(site->cli, "pack the approval",
-                      protobuf_pack(&approval->base, APPROVAL_SIZE_MAX, &packed)));
-    site_approval_discard();
-    return file_store(&site->cli->client, PENDING, 0644, bytes_view(&packed));
+    return pending_store(site, approval);
 }
 
 enum strict_mode site_approval_proposal(const Tccp__Approval *approval)
@@ -139,6 +161,55 @@ enum exit_code site_approval_ask_endorsement(const struct site *site,
     return issue(site, policy, is_renewal, proposal, &parts, &approval);
 }
 
+enum exit_code site_approval_ask_recovery(const struct site *site, const char *request)
+{
+    char *version = protobuf_string(site_string(site, "version"));
+    OWN(approval_parts) struct approval_parts parts = {0};
+    Tccp__Approval approval = TCCP__APPROVAL__INIT;
+
+    approval.format = APPROVAL_FORMAT_RECOVERY;
+    approval.variant = protobuf_string(site_string(site, "variant"));
+    approval.member_versions = &version;
+    approval.n_member_versions = 1;
+    CLI_TRY(part_load(site, &parts, request, &approval.recovery));
+    CLI_TRY(part_load(site, &parts, SITE_BUNDLE, &approval.bundle));
+    return pending_store(site, &approval);
+}
+
+enum exit_code site_approval_bundle(const struct site *site, bool is_manifest)
+{
+    const struct bundle_expectation expectation = {.perimeter_id = site->perimeter_id,
+                                                   .now_s = now_s(),
+                                                   .tolerate_no_endorsement = is_manifest};
+    OWN(signed_document) Tccp__SignedDocument *document = NULL;
+    OWN(message) Tccp__PerimeterBundle *saved = NULL;
+    OWN(bytes) struct bytes before = {0}, after = {0};
+    struct refusal refusal = {.code = REFUSAL_NONE};
+    OWN(bundle) struct bundle *checked = NULL;
+    Tccp__PerimeterBundle message;
+
+    CLI_TRY(signed_document_load(site->cli, SITE_SIGNED, &document));
+    CLI_TRY(file_load(&site->cli->client, SITE_BUNDLE, BUNDLE_SIZE_MAX, &before));
+    CLI_TRY(
+        cli_check(site->cli, "read " SITE_BUNDLE, bundle_read(bytes_view(&before), &saved, NULL)));
+    message = *saved;
+    if (is_manifest) {
+        message.manifest = document;
+    } else {
+        message.endorsement = document;
+    }
+    CLI_TRY(cli_check(site->cli, "pack the bundle",
+                      protobuf_pack(&message.base, BUNDLE_SIZE_MAX, &after)));
+    CLI_TRY(cli_check_either(site->cli, "use the signed approval",
+                             bundle_check(bytes_view(&after), &expectation, &checked, &refusal),
+                             &refusal));
+    if (is_manifest) {
+        (void)rename(SITE_SIGNED ".closed", SITE_KEPT ".closed");
+        (void)rename(SITE_SIGNED STRICT_SUFFIX, SITE_KEPT STRICT_SUFFIX);
+    }
+    return file_store(&site->cli->client, SITE_BUNDLE, 0644, bytes_view(&after));
+}
+
 enum exit_code site_approval_pending(const struct site *site, Tccp__Approval **ret_approval)
 {
     OWN(bytes) struct bytes content = {0};
@@ -173,21 +244,22 @@ enum exit_code site_approval_await(struct site *site, size_t threshold)
     if (approval_parse(bytes_view(&content), &returned) != STATUS_OK ||
         !view_equal(protobuf_view(returned->manifest), protobuf_view(pending->manifest)) ||
         !view_equal(protobuf_view(returned->request), protobuf_view(pending->request)) ||
+        !view_equal(protobuf_view(returned->recovery), protobuf_view(pending->recovery)) ||
         site_approval_proposal(returned) != site_approval_proposal(pending)) {
         return site_wait(site, "key-holders",
                          "the file `" TRAVELLING "` is incomplete or from an earlier step; put the "
                          "right one there, or remove it to get a fresh copy");
     }
     if (approval_signature_count(returned) < threshold) {
-        const bool is_manifest = pending->manifest.len > 0;
-        const bool is_renewal = !is_manifest && pending->closed.len > 0;
+        const bool is_endorsement = pending->request.len > 0;
+        const bool is_renewal = is_endorsement && (pending->closed.len > 0 || site->is_down);
 
         return site_wait(
             site, "key-holders",
             "the %s has %zu of %zu signatures; pass the file `" TRAVELLING "` from one key holder "
             "to the next%s, and have each run `tccpctl ete approve " TRAVELLING " --key KEY%s`",
-            is_manifest ? "manifest" : "endorsement", approval_signature_count(returned), threshold,
-            is_manifest || is_renewal ? "" : ", among those who signed the manifest",
+            approval_subject(pending), approval_signature_count(returned), threshold,
+            !is_endorsement || is_renewal ? "" : ", among those who signed the manifest",
             is_renewal ? " --challenge HEX" : "");
     }
     (void)unlink(SITE_SIGNED ".closed");

@@ -31,6 +31,10 @@ enum exit_code site_approval_ask_endorsement(const struct site *site,
                                              const struct site_policy *policy,
                                              const struct site_step *requests, const char *backup,
                                              bool is_renewal, enum strict_mode proposal);
+enum exit_code site_approval_ask_recovery(const struct site *site, const char *request);
+
+/* Replaces a part of SITE_BUNDLE with SITE_SIGNED, for a coordinator that cannot apply it. */
+enum exit_code site_approval_bundle(const struct site *site, bool is_manifest);
 
 /* Waits, in the sense of site_wait(), until the approval is back with enough signatures. */
 enum exit_code site_approval_await(struct site *site, size_t threshold);

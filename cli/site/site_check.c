@@ -3,14 +3,16 @@
 #include "cli/common/passphrase.h"
 #include "cli/host/host_conf.h"
 #include "cli/net/network.h"
-#include "cli/site/site_hosts.h"
+#include "cli/site/site_strict.h"
 
 #include "lib/attest/certificate_list.h"
+#include "lib/base/reach.h"
 #include "lib/client/base/files.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define HINT "see tccp-site.conf(5)"
 
@@ -133,8 +135,10 @@ static enum exit_code users_check(const struct site *site)
     if (!users) {
         return report_status(site->cli, "check the users", STATUS_NO_MEMORY);
     }
-    users[0] = (struct site_user){"identity", site_string(site, "identity"),
-                                  sha256(private_key_spki(site->key))};
+    users[0] = (struct site_user){"identity", site_string(site, "identity"), {{0}}};
+    if (site->key) {
+        users[0].key_id = sha256(private_key_spki(site->key));
+    }
     exit_code = users_compare(site, users);
     free(users);
     return exit_code;
@@ -162,6 +166,131 @@ static enum exit_code failure_report(const struct site *site, const struct site_
                 : report(site->cli, EXIT_FAILED, HINT, "%s (for %s)", text, host->name);
 }
 
+/* --- whether a host can reach the others --- */
+
+/* A site that runs shows that it can live with the fault, and its renewal must not wait for it. */
+static enum exit_code report_unusable(const struct site *site, const char *hint, struct phrase text)
+{
+    if (!*site_recall("founded").text) {
+        return report(site->cli, EXIT_FAILED, hint, "%s", text.text);
+    }
+    client_warn(&site->cli->client, "setting-unusable", "%s; %s", text.text, hint);
+    return EXIT_DONE;
+}
+
+/* *ret_address has the size 0 if only a name server knows it. */
+static enum exit_code name_check(const struct site *site, const struct site_section *host,
+                                 const struct host_settings *settings, const char *what,
+                                 const char *name, struct ip_address *ret_address)
+{
+    bool has_servers = settings->counts[SETTING_NAME_SERVERS] > 0;
+
+    if (ip_address_parse(view_string(name), ret_address)) {
+        return EXIT_DONE;
+    }
+    for (unsigned i = 0; i < settings->counts[SETTING_HOSTS]; i++) {
+        const struct setting_word entry = host_settings_word(settings, SETTING_HOSTS, i);
+
+        if (strcasecmp(entry.left, name) == 0 &&
+            ip_address_parse(view_string(entry.right), ret_address)) {
+            return EXIT_DONE;
+        }
+    }
+    *ret_address = (struct ip_address){0};
+    for (unsigned i = 0; i < settings->counts[SETTING_ADDRESSES]; i++) {
+        has_servers |= strcmp(host_settings_address(settings, i).right, "dhcp") == 0;
+    }
+    return has_servers
+               ? EXIT_DONE
+               : report_unusable(site, "give it `name-servers`, or list that name in `hosts`",
+                                 phrase_of("%s cannot resolve %s %s", host->name, what, name));
+}
+
+static struct phrase url_host(const char *url)
+{
+    const char *start = strstr(url, "://") ? strstr(url, "://") + strlen("://") : url;
+
+    return *start == '[' ? phrase_of("%.*s", (int)strcspn(start + 1, "]"), start + 1)
+                         : phrase_of("%.*s", (int)strcspn(start, ":/"), start);
+}
+
+static enum exit_code store_check(const struct site *site, const struct site_section *node,
+                                  const struct host_settings *settings,
+                                  const struct site_section *member)
+{
+    const struct phrase store = url_host(site_host_string(&site->file, member, "image-store"));
+    char networks[REACH_TEXT_SIZE] = REACH_PUBLIC;
+    struct ip_address address;
+    struct reach reach;
+
+    if (!*store.text) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(name_check(site, node, settings, "the image store", store.text, &address));
+    for (size_t i = 0; i < settings->counts[SETTING_IMAGE_NETWORKS]; i++) {
+        const size_t length = i > 0 ? strlen(networks) : 0;
+
+        (void)snprintf(networks + length, sizeof networks - length, "%s%.51s", i > 0 ? "," : "",
+                       host_settings_word(settings, SETTING_IMAGE_NETWORKS, (unsigned)i).text);
+    }
+    if (address.size > 0 && reach_parse(view_string(networks), &reach) &&
+        !reach_allows(&reach, &address, false)) {
+        CLI_TRY(report_unusable(site, "add that address to `image-networks` in [nodes]",
+                                phrase_of("%s may not download from the image store at %s",
+                                          node->name, ip_address_show(&address).text)));
+    }
+    if (*site_host_string(&site->file, member, "image-store-ca") &&
+        settings->counts[SETTING_IMAGE_CA] == 0) {
+        return report_unusable(site, "name the file of `image-store-ca` as `image-ca` in [nodes]",
+                               phrase_of("%s does not know the CA of the image store", node->name));
+    }
+    return EXIT_DONE;
+}
+
+static enum exit_code peers_check(const struct site *site, const struct site_section *host,
+                                  const struct host_settings *settings)
+{
+    const char *nts_server = site_build_option(site, "--nts-server");
+    const bool is_node = host->kind == SITE_SECTION_NODE;
+    const struct site_section *member = NULL;
+    struct ip_address address;
+
+    if (nts_server) {
+        CLI_TRY(name_check(site, host, settings, "the time server", url_host(nts_server).text,
+                           &address));
+    }
+    for (unsigned i = 0; !nts_server && i < settings->counts[SETTING_TIME_SERVERS]; i++) {
+        CLI_TRY(name_check(site, host, settings, "the time server",
+                           host_settings_word(settings, SETTING_TIME_SERVERS, i).text, &address));
+    }
+    for (size_t i = 0; i < site->file.section_count; i++) {
+        if (site->file.sections[i].kind != SITE_SECTION_MEMBER) {
+            continue;
+        }
+        member = &site->file.sections[i];
+        if (member != host && !site_host_keys(&site->file, host, "coordinators")) {
+            CLI_TRY(name_check(site, host, settings, "the member",
+                               site_host_address(&site->file, member, 0).text, &address));
+        }
+    }
+    return is_node && member ? store_check(site, host, settings, member) : EXIT_DONE;
+}
+
+static enum exit_code zone_check(const struct site *site, const struct site_section *section)
+{
+    const char *zone =
+        config_has(section->keys, "zone") ? config_string(section->keys, "zone") : "";
+
+    if (*zone && (section->kind == SITE_SECTION_MEMBER || section->kind == SITE_SECTION_MEMBERS)) {
+        return report_key(site, section->keys, "zone", phrase_of("only nodes have a zone"));
+    }
+    return !*zone || approval_word_is_valid(zone)
+               ? EXIT_DONE
+               : report_key(site, section->keys, "zone",
+                            phrase_of("use up to 63 letters, digits and ._+~-, beginning with a "
+                                      "letter or digit"));
+}
+
 static enum exit_code host_check(const struct site *site, const struct site_section *host)
 {
     const struct image_identity image = {.role = site_host_role(host),
@@ -186,7 +315,7 @@ static enum exit_code host_check(const struct site *site, const struct site_sect
                           address.text);
         }
     }
-    return EXIT_DONE;
+    return peers_check(site, host, &conf.settings);
 }
 
 static bool is_offered(const struct site_file *file, const char *network)
@@ -211,18 +340,12 @@ static enum exit_code network_check(const struct site *site, const struct site_s
 {
     struct option_spec specs[OPTION_COUNT_MAX];
     struct client_failure failure = {0};
-    struct cli cli = *site->cli;
     const char *key;
 
-    cli.client.failure = &failure;
-    cli.option_count = 0;
     for (size_t i = 0; (key = site_network_key(i)); i++) {
-        if (!config_has(network->keys, key)) {
-            continue;
-        }
-        specs[i] = (struct option_spec){key, 0, "VALUE", ""};
-        cli.options[cli.option_count++] =
-            (struct given_option){&specs[i], config_string(network->keys, key)};
+        struct cli cli = site_network_options(site->cli, network, i + 1, specs);
+
+        cli.client.failure = &failure;
         if (network_options_check(&cli) != EXIT_DONE) {
             return report_key(site, network->keys, key, phrase_of("%s", failure.text));
         }
@@ -254,6 +377,7 @@ enum exit_code site_check(const struct site *site)
 
         CLI_TRY(section->kind == SITE_SECTION_NETWORK ? network_check(site, section)
                                                       : sector_size_check(site, section));
+        CLI_TRY(section->kind == SITE_SECTION_NETWORK ? EXIT_DONE : zone_check(site, section));
         if (site_section_is_host(section)) {
             CLI_TRY(host_check(site, section));
         }

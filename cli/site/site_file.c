@@ -36,6 +36,8 @@ static const struct config_key site_keys[] = {
     {"secure-boot-key", CONFIG_STRING, .default_string = "db.key"},
     {"secure-boot-certificate", CONFIG_STRING, .default_string = "db.pem"},
     {"backup", .type = CONFIG_STRING},
+    {"backup-directory", .type = CONFIG_STRING},
+    {"backup-keep-days", CONFIG_NUMBER, .default_number = 7, .number_min = 1, .number_max = 100000},
 };
 
 const char *site_network_key(size_t index)
@@ -44,6 +46,34 @@ const char *site_network_key(size_t index)
                                        "dns",   "rate",    "mtu"};
 
     return index < ARRAY_SIZE(keys) ? keys[index] : NULL;
+}
+
+struct cli site_network_options(const struct cli *cli, const struct site_section *network,
+                                size_t key_count, struct option_spec specs[OPTION_COUNT_MAX])
+{
+    struct cli result = *cli;
+    const char *key;
+
+    result.option_count = 0;
+    for (size_t i = 0; i < key_count && (key = site_network_key(i)); i++) {
+        if (config_has(network->keys, key)) {
+            specs[i] = (struct option_spec){key, 0, "VALUE", ""};
+            result.options[result.option_count++] =
+                (struct given_option){&specs[i], config_string(network->keys, key)};
+        }
+    }
+    return result;
+}
+
+const struct site_section *site_section_find(const struct site_file *site, enum section_kind kind,
+                                             const char *name)
+{
+    for (size_t i = 0; i < site->section_count; i++) {
+        if (site->sections[i].kind == kind && strcmp(site->sections[i].name, name) == 0) {
+            return &site->sections[i];
+        }
+    }
+    return NULL;
 }
 
 void site_file_free(struct site_file *site)
@@ -74,6 +104,7 @@ static size_t keys_list(enum section_kind kind, struct config_key *ret_keys)
         return count;
     }
     ret_keys[count++] = (struct config_key){"reach", .type = CONFIG_STRING};
+    ret_keys[count++] = (struct config_key){"zone", .type = CONFIG_STRING};
     ret_keys[count++] = (struct config_key){"sector-size", .type = CONFIG_STRING};
     for (enum host_setting setting = 0; setting < SETTING_COUNT; setting++) {
         if (is_site_key(setting)) {

@@ -30,7 +30,7 @@ struct site_section {
 struct site_file {
     struct config_file *keys; /* Those before the first section. */
     /* The keys that sections may have. The parsed sections refer to these. */
-    struct config_key host_keys[SETTING_COUNT + 2], network_keys[SETTING_COUNT];
+    struct config_key host_keys[SETTING_COUNT + 3], network_keys[SETTING_COUNT];
     size_t section_count;
     struct site_section sections[SITE_SECTION_COUNT_MAX];
 };
@@ -51,6 +51,14 @@ static inline enum image_role site_host_role(const struct site_section *host)
 
 /* The keys of a network. Each is the option of `network add` of the same name. NULL ends them. */
 const char *site_network_key(size_t index);
+
+/* Returns a command line with the first so many of those options. It refers to `specs` and to the
+ * section. */
+struct cli site_network_options(const struct cli *cli, const struct site_section *network,
+                                size_t key_count, struct option_spec specs[OPTION_COUNT_MAX]);
+/* Returns NULL if there is no such section. */
+const struct site_section *site_section_find(const struct site_file *site, enum section_kind kind,
+                                             const char *name);
 
 /* The most specific section that gives a host this key of tccp-host.conf(5), or NULL. */
 const struct config_file *site_host_keys(const struct site_file *site,

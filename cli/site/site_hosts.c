@@ -38,7 +38,7 @@ void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts)
 
 void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest)
 {
-    static const char *const suffixes[] = {"seen", "conf", "request", "drive"};
+    static const char *const suffixes[] = {"seen", "conf", "request", "zone", "drive"};
     glob_t found = {0};
 
     (void)glob("state/*.drive", 0, NULL, &found);
@@ -85,12 +85,15 @@ static const char *up_from(const char *path)
 enum exit_code site_host_conf_store(const struct site *site, const struct site_section *host,
                                     const char *version, struct digest *ret_digest)
 {
-    const char *identity = site_string(site, "identity");
+    /* A dry run may have no operator's key yet, and needs any public key for its checks. */
+    const struct phrase first =
+        site->key ? phrase_of("%s.pub", site_string(site, "identity"))
+                  : phrase_of("%s", config_list_item(site->file.keys, "key-holders", 0));
     const struct phrase keys = phrase_of("images/%s/secure-boot.auth", version);
     OWN(writer) struct writer defaults = writer_new(CONFIG_FILE_SIZE_MAX);
     OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
 
-    writer_format(&defaults, "operators = {\"%s%s.pub\"", up_from(identity), identity);
+    writer_format(&defaults, "operators = {\"%s%s\"", up_from(first.text), first.text);
     for (size_t i = 0; i < config_list_size(site->file.keys, "operators"); i++) {
         const char *path = config_list_item(site->file.keys, "operators", i);
 
@@ -127,6 +130,10 @@ enum exit_code site_host_make_drive(const struct site *site, const struct site_s
     if (strcmp(site_recall(record.text).text, inputs.text) == 0) {
         return EXIT_DONE;
     }
+    if (site->plan) {
+        (void)site_will(site, "write %s", path.text);
+        return EXIT_DONE;
+    }
     CLI_TRY(folder_make(&site->cli->client, "drives"));
     (void)unlink("state/drive.new");
     CLI_TRY(site_run(site,
@@ -154,6 +161,23 @@ enum exit_code site_hosts_make_drives(const struct site *site, const struct site
     return EXIT_DONE;
 }
 
+static enum exit_code changes_plan(const struct site *site, const char *name,
+                                   struct site_step *step)
+{
+    OWN(bytes) struct bytes shown = {0};
+
+    site_step_add(step, "--dry-run --output yaml");
+    CLI_TRY(site_run_step(site, step, "state/shown", false));
+    CLI_TRY(file_load(&site->cli->client, "state/shown", APPROVAL_SIZE_MAX, &shown));
+    if (!view_contains(bytes_view(&shown), "\nchanged: []")) {
+        (void)site_will(site, "give %s its changed configuration%s", name,
+                        view_contains(bytes_view(&shown), "\nafter_reboot: []")
+                            ? ""
+                            : ", which needs a reboot");
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code host_configure(const struct site *site, const struct site_host *host)
 {
     OWN(site_step) struct site_step step = {0};
@@ -163,7 +187,7 @@ static enum exit_code host_configure(const struct site *site, const struct site_
     CLI_TRY(site_host_conf_store(site, host->section, host->version, &digest));
     site_step_add(&step, "host configure %s state/%s.conf --reach %s --wait --timeout 2m", name,
                   name, site_host_address(&site->file, host->section, 0).text);
-    return site_run_step(site, &step, NULL, false);
+    return site->plan ? changes_plan(site, name, &step) : site_run_step(site, &step, NULL, false);
 }
 
 enum exit_code site_hosts_configure(const struct site *site, struct site_hosts *hosts)
@@ -272,7 +296,6 @@ static enum exit_code host_learn(const struct site *site, struct cli *cli, struc
     const struct phrase record = phrase_of("%s.seen", name);
     OWN(host_client) struct host_client client = {0};
     OWN(site_step) struct site_step step = {0};
-    struct hex_short boot;
 
     CLI_TRY(host_client_open(&client, cli, name, site->key));
     host->answers = true;
@@ -287,8 +310,8 @@ static enum exit_code host_learn(const struct site *site, struct cli *cli, struc
     host->needs_reboot = client.state->reboot_needed;
     host->sealed_manifest = client.state->sealed_manifest;
     host->text = phrase_of("%s", client.state->text);
-    boot = hex_short(protobuf_view(client.state->boot));
-    if (host->is_on_trial || strstr(site_recall(record.text).text, boot.text)) {
+    host->boot = hex_short(protobuf_view(client.state->boot));
+    if (host->is_on_trial || strstr(site_recall(record.text).text, host->boot.text)) {
         return EXIT_DONE;
     }
     cli->client.timeout_s = EVIDENCE_TIMEOUT_S;
@@ -299,16 +322,23 @@ static enum exit_code host_learn(const struct site *site, struct cli *cli, struc
     host->epoch = client.state->epoch_min;
     return site_remember(
         site, record.text,
-        phrase_of("%s %s %" PRIu64 " %s", host->version, host->model, host->epoch, boot.text).text);
+        phrase_of("%s %s %" PRIu64 " %s", host->version, host->model, host->epoch, host->boot.text)
+            .text);
 }
 
 enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hosts)
 {
     CLI_TRY(folder_make(&site->cli->client, "state/models"));
     CLI_TRY(folder_make(&site->cli->client, "state/identities"));
+    if (!hosts->was_surveyed && file_exists("drives")) {
+        note(site->cli,
+             "Asking the hosts for their state, which takes up to %d seconds for each that is off.",
+             STATUS_TIMEOUT_S);
+    }
     for (size_t i = 0; i < hosts->count; i++) {
         struct site_host *host = &hosts->items[i];
         struct client_failure failure = {0};
+        const bool was_silent = hosts->was_surveyed && !host->answers;
         struct cli cli = *site->cli;
 
         /* One host's trouble must not stop the work on the others. */
@@ -320,11 +350,16 @@ enum exit_code site_hosts_survey(const struct site *site, struct site_hosts *hos
             host->text = phrase_of("no answer so far");
         } else if (host_learn(site, &cli, host) != EXIT_DONE && failure.code) {
             host->text = phrase_of("%s", failure.text);
+            if (!was_silent) {
+                note(site->cli, "Host %zu of %zu, %s: %s", i + 1, hosts->count, host->section->name,
+                     failure.text);
+            }
         }
         if (is_retired(host)) {
             host->answers = host->is_serving = false;
             host->text = phrase_of("its drive is from before the rotation");
         }
     }
+    hosts->was_surveyed = true;
     return EXIT_DONE;
 }

@@ -4,6 +4,7 @@
 
 #include "cli/site/site.h"
 
+#include "lib/base/text.h"
 #include "lib/perimeter/manifest.h"
 
 struct site_host {
@@ -15,11 +16,13 @@ struct site_host {
     /* The rest is from the last survey. */
     bool answers, is_serving, is_on_trial, needs_reboot;
     uint64_t sealed_manifest;
+    struct hex_short boot;
     struct phrase text;       /* Its diagnosis, or why it does not answer. */
     struct digest configured; /* It stands for the bundle with which this run has configured it. */
 };
 
 struct site_hosts {
+    bool was_surveyed;
     size_t count;
     struct site_host items[SITE_SECTION_COUNT_MAX];
 };

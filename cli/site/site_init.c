@@ -16,6 +16,8 @@ static const char template[] =
     "key-holders = {\"<key-1.pem.pub>\", \"<key-2.pem.pub>\", \"<key-3.pem.pub>\"}\n"
     "manufacturer-cas = {\"<file with the CA certificates of the TPMs>\"}\n"
     "customers = {\"<NAME.key.pub, from tccpctl user new>\"}\n"
+    "# The coordinator's backups go here. Keep them away from the members.\n"
+    "backup-directory = \"backups\"\n"
     "\n"
     "# A new version builds new images, and updates the hosts.\n"
     "source = \"<a checkout of TCCP>\"\n"
@@ -52,6 +54,7 @@ static const char template[] =
     "addresses = {\"<ADDRESS/PREFIX>\"}\n"
     "\n"
     "[node n1]\n"
+    "zone = \"a\"\n"
     "addresses = {\"<ADDRESS/PREFIX>\"}\n";
 
 enum exit_code site_init_run(struct cli *cli)

@@ -59,6 +59,11 @@ static enum exit_code manifest_install(struct site_pass *pass, uint64_t version)
         site_approval_discard();
         return site_pass_changed(pass);
     }
+    if (pass->site->is_down) {
+        CLI_TRY(site_approval_bundle(pass->site, true));
+        site_approval_discard();
+        return site_pass_changed(pass);
+    }
     if (!pass->is_founded) {
         site_step_add(&step, "perimeter bundle " SITE_BUNDLE " --root " SITE_ROOT
                              " --manifest " SITE_SIGNED);
@@ -143,6 +148,24 @@ static void inventory_needs_show(const struct site_pass *pass, const struct mani
     }
 }
 
+enum exit_code site_manifest_plan(const struct site_pass *pass)
+{
+    const struct manifest *in_force = pass->bundle->manifest;
+    OWN(manifest) struct manifest *next = NULL;
+    bool matches = false;
+
+    CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
+    if (!matches) {
+        CLI_TRY(site_manifest_make(pass->site, &pass->policy, in_force, in_force, &next));
+        CLI_TRY(changes_show(pass, in_force, next));
+    }
+    if (!matches || site_approval_next_version(in_force) != in_force->version + 1 ||
+        (!site_wants_strict(pass->site) && site_strict_in_force() == STRICT_ON)) {
+        (void)site_will(pass->site, "have the next manifest signed, and apply it");
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code site_manifest_settle(struct site_pass *pass)
 {
     const enum strict_mode proposal = site_strict_proposal(
@@ -162,7 +185,9 @@ enum exit_code site_manifest_settle(struct site_pass *pass)
         CLI_TRY(manifest_matches(pass, in_force, in_force, &matches));
         if (matches) {
             /* A coordinator that was recovered from a backup lacks the sets of later manifests. */
-            return pass->is_founded ? site_policy_upload(pass->site, &pass->policy) : EXIT_DONE;
+            return pass->is_founded && !pass->site->is_down
+                       ? site_policy_upload(pass->site, &pass->policy)
+                       : EXIT_DONE;
         }
     }
     if (manifest && site_approval_proposal(pass->pending) == proposal) {

@@ -149,6 +149,13 @@ enum exit_code site_policy_make(const struct site *site, const struct site_hosts
     OWN(site_step) struct site_step step = {0};
     struct phrase member_policy;
 
+    for (size_t i = 0; !site->plan && i < hosts->count; i++) {
+        const struct site_section *host = hosts->items[i].section;
+
+        if (*site_host_string(&site->file, host, "zone")) {
+            CLI_TRY(site_remember(site, phrase_of("%s.zone", host->name).text, "managed"));
+        }
+    }
     CLI_TRY(needs_list(site, hosts, ret_policy));
     CLI_TRY(node_policies_make(site, ret_policy));
     CLI_TRY(member_policy_make(site, ret_policy, &member_policy));
@@ -254,6 +261,35 @@ static void nodes_merge(manifest_message *next, manifest_message *old)
     }
 }
 
+/* Attributes that were given by hand stay, and so does such a zone until the site file has had one.
+ */
+static void zone_set(const struct site *site, Tccp__NodeEntry *node)
+{
+    const struct site_section *host = site_section_find(&site->file, SITE_SECTION_NODE, node->name);
+    const char *zone = host ? site_host_string(&site->file, host, "zone") : "";
+    Tccp__Attribute *attribute;
+
+    if (!host || (!*zone && !*site_recall(phrase_of("%s.zone", node->name).text).text)) {
+        return;
+    }
+    for (size_t i = node->n_attributes; i-- > 0;) {
+        if (strcmp(node->attributes[i]->key, "zone") == 0) {
+            protobuf_c_message_free_unpacked(&node->attributes[i]->base, NULL);
+            node->attributes[i] = node->attributes[--node->n_attributes];
+        }
+    }
+    if (*zone) {
+        node->attributes = reallocarray(node->attributes, node->n_attributes + 1, sizeof(void *));
+        attribute = malloc(sizeof *attribute);
+        ASSERT(node->attributes && attribute);
+        tccp__attribute__init(attribute);
+        attribute->key = strdup("zone");
+        attribute->value = strdup(zone);
+        ASSERT(attribute->key && attribute->value);
+        node->attributes[node->n_attributes++] = attribute;
+    }
+}
+
 static void others_keep(manifest_message *next, manifest_message *old)
 {
     for (size_t k = old->n_policies; k-- > 0;) {
@@ -282,6 +318,9 @@ enum exit_code site_manifest_make(const struct site *site, const struct site_pol
     members_merge(site, next, old);
     nodes_merge(next, old);
     others_keep(next, old);
+    for (size_t i = 0; i < next->n_nodes; i++) {
+        zone_set(site, next->nodes[i]);
+    }
     if (in_force) {
         next->epoch = site_epoch(site);
         next->lease_s = in_force->lease_s;

@@ -9,9 +9,7 @@
 #include <string.h>
 
 #define RECORD "strict"
-/* The statements that belong to SITE_BUNDLE. */
-#define KEPT "state/in-force"
-#define KEPT_STATEMENTS " --closed " KEPT ".closed --strict " KEPT STRICT_SUFFIX
+#define KEPT_STATEMENTS " --closed " SITE_KEPT ".closed --strict " SITE_KEPT STRICT_SUFFIX
 #define AND_VERSION ", and raise `version` if its images are built already"
 
 enum strict_mode site_strict_in_force(void)
@@ -41,12 +39,17 @@ enum exit_code site_strict_remember(struct site *site, struct view shown)
         }
     }
     site->lacks_strict_statement = site_strict_in_force() != STRICT_OFF;
+    if (!site->lacks_strict_statement) {
+        /* Only a recovery needs this copy, and the last one stays if the coordinator has none. */
+        (void)site_try(site, "perimeter show --allow-expired --closed " SITE_KEPT ".closed",
+                       &(struct client_failure){0});
+    }
     return EXIT_DONE;
 }
 
 enum exit_code site_strict_restore(struct site *site, const struct site_policy *policy)
 {
-    if (!site->lacks_strict_statement || !file_exists(KEPT STRICT_SUFFIX)) {
+    if (!site->lacks_strict_statement || !file_exists(SITE_KEPT STRICT_SUFFIX)) {
         return EXIT_DONE;
     }
     note(site->cli, "Applying the statement on strict mode again, which the coordinator has lost.");
@@ -70,8 +73,7 @@ static enum exit_code report_key(const struct site *site, const char *key, const
     return report(site->cli, EXIT_FAILED, hint, "%s", error);
 }
 
-/* Returns the last value of a build option, "" if it has none, or NULL if it is not there. */
-static const char *build_option(const struct site *site, const char *name)
+const char *site_build_option(const struct site *site, const char *name)
 {
     const size_t count = config_list_size(site->file.keys, "build-options"), size = strlen(name);
 
@@ -104,14 +106,14 @@ enum exit_code site_strict_check_file(const struct site *site)
                       "the next rotation",
                       "the site is strict, but its file does not say so");
     }
-    if (!build_option(site, "--nts-server")) {
+    if (!site_build_option(site, "--nts-server")) {
         return report_key(site, "build-options",
                           "add \"--nts-server=HOST\" and \"--nts-ca=FILE\" to "
                           "build-options" AND_VERSION,
                           phrase_of("strict mode needs images that pin an NTS server"));
     }
     for (size_t i = 0; i < ARRAY_SIZE(exceptions); i++) {
-        if (build_option(site, exceptions[i])) {
+        if (site_build_option(site, exceptions[i])) {
             return report_key(site, "build-options", "remove that option" AND_VERSION,
                               phrase_of("strict mode excludes %s", exceptions[i]));
         }
@@ -128,10 +130,11 @@ enum exit_code site_strict_check_file(const struct site *site)
 enum exit_code site_strict_check_perimeter(const struct site *site, const struct manifest *in_force)
 {
     const struct perimeter_root *root = &site->root;
-    const char *text = build_option(site, "--succession");
+    const char *text = site_build_option(site, "--succession");
     struct succession_pin pin = {0};
 
-    if (!site_wants_strict(site)) {
+    /* A dry run may have no root yet. */
+    if (!site_wants_strict(site) || root->key_count == 0) {
         return EXIT_DONE;
     }
     if (root->threshold <= root->key_count / 2) {
@@ -209,6 +212,9 @@ enum strict_mode site_strict_proposal(const struct site *site, const struct site
 {
     const enum strict_mode in_force = site_strict_in_force();
 
+    if (site->is_down) {
+        return in_force;
+    }
     if (!site_wants_strict(site)) {
         return in_force == STRICT_OFF ? STRICT_OFF : STRICT_LAPSED;
     }

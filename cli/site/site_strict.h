@@ -29,6 +29,9 @@ enum exit_code site_strict_remember(struct site *site, struct view shown);
 /* Gives those copies to a coordinator that lacks them after a recovery from a backup. */
 enum exit_code site_strict_restore(struct site *site, const struct site_policy *policy);
 
+/* Returns the last value of a build option, "" if it has none, or NULL if it is not there. */
+const char *site_build_option(const struct site *site, const char *name);
+
 /* Each of these reports what keeps the site from being strict, with the line of its file. The first
  * needs nothing else, the second needs the root, and the third the images of the site's version.
  * `in_force` may be NULL. */

@@ -4,8 +4,9 @@
 
 #include "cli/site/site.h"
 
-/* Adds each customer and network of the site file once. */
-enum exit_code site_users_add(const struct site *site);
+/* Brings the coordinator's customers and networks into line with the site file, once in a run. An
+ * edit that cannot be applied is a warning, and is kept as `site->unapplied`. */
+enum exit_code site_users_apply(struct site *site);
 /* Writes client.conf, which the operator hands out. */
 enum exit_code site_users_write_context(const struct site *site);
 /* Writes operator.env, and sets TCCP_HOSTS for the commands of this run. */

@@ -1,6 +1,6 @@
 #include "lib/perimeter/approval.h"
 
-#include "proto/perimeter.pb-c.h"
+#include "lib/perimeter/restore_order.h"
 
 #include <string.h>
 
@@ -30,12 +30,13 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
     Tccp__Approval *approval = (Tccp__Approval *)protobuf_unpack_within(
         &tccp__approval__descriptor, bytes, APPROVAL_SIZE_MAX, bytes.size + OVERHEAD_SIZE_MAX);
 
-    if (approval && approval->format > APPROVAL_FORMAT_STRICT && *approval->variant) {
+    if (approval && approval->format > APPROVAL_FORMAT_RECOVERY && *approval->variant) {
         return STATUS_UNSUPPORTED;
     }
     if (!approval || approval->format < APPROVAL_FORMAT ||
         (approval->proposes_strict && approval->proposes_lapse) ||
-        (approval->manifest.len > 0) == (approval->request.len > 0) ||
+        (approval->manifest.len > 0) + (approval->request.len > 0) + (approval->recovery.len > 0) !=
+            1 ||
         approval->n_member_versions == 0 || approval->n_policies > APPROVAL_LIST_MAX ||
         approval->n_event_logs > APPROVAL_LIST_MAX ||
         approval->n_confirmations > APPROVAL_LIST_MAX ||
@@ -46,6 +47,14 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
     }
     *ret_approval = TAKE(approval);
     return STATUS_OK;
+}
+
+const char *approval_subject(const Tccp__Approval *approval)
+{
+    if (approval->recovery.len > 0) {
+        return "recovery";
+    }
+    return approval->manifest.len > 0 ? "manifest" : "endorsement";
 }
 
 static size_t signatures_count(ProtobufCBinaryData bytes)
@@ -60,6 +69,12 @@ static size_t signatures_count(ProtobufCBinaryData bytes)
 
 size_t approval_signature_count(const Tccp__Approval *approval)
 {
+    OWN(restore_order) struct restore_order order = {0};
+
+    if (approval->recovery.len > 0 &&
+        restore_order_parse(protobuf_view(approval->signed_document), &order, NULL) == STATUS_OK) {
+        return order.document->n_signatures;
+    }
     return signatures_count(approval->signed_document);
 }
 

@@ -137,31 +137,24 @@ has_key() {
     tccpctl site apply site.conf
 }
 
-# emergency HEADING: runs that procedure after the page's preparation for emergencies.
-emergency() {
-    cp "$perimeter/settings" "$perimeter/settings.before"
-    closed_commands Emergencies site.md | sed 's/ tc2 tc3//' >>"$perimeter/settings"
-    closed_guide "$1"
-    mv "$perimeter/settings.before" "$perimeter/settings"
-    closed_enter
+@test "the node has its zone, and a network with a NIC on it is not changed" {
+    tccpctl perimeter show --text | grep -E 'attribute zone += a$'
+    sed 's/^range = .*/&\nmtu = 1400/' site.conf >edited.conf
+    run -1 tccpctl site apply edited.conf
+    [[ $output == *'lan cannot be changed or removed while VMs have NICs on it'* ]]
+    run -0 --separate-stderr tccpctl site apply site.conf --dry-run -o json
+    [ "$(jq length <<<"$output")" = 0 ]
 }
 
-@test "the emergency renewal works with the site's files, and the site continues after it" {
-    before=$(tccpctl perimeter show -o json | jq -r .endorsement.not_after)
-    # These commands expect the holders' keys in ete/.
-    mv key-[12].pem* ete/
-    emergency 'Renew the endorsement'
-    closed_works tc1 n1
-    [[ $(tccpctl perimeter show -o json | jq -r .endorsement.not_after) > "$before" ]]
-    tccpctl site apply site.conf
-}
-
-@test "a wiped member is recovered from a backup that is older than the manifest, and the site continues" {
+@test "site recover restores a wiped member from a backup that is older than the manifest" {
+    audit=$(tccpctl site backup site.conf -o json | jq -r .audit)
     tccpctl host wipe tc1 --yes --timeout 15m
     [ "$(tccpctl cluster status --addr relay:tc1 --wait --timeout 5m -o json | jq -r .phase)" = empty ]
-    cp first.backup state/coordinator.backup
-    emergency 'Recover from a backup'
-    tccpctl site apply site.conf --wait
+    run -2 tccpctl site apply site.conf
+    [[ $output == *'tccpctl site recover site.conf tc1 --backup /'* ]]
+    run -2 tccpctl site recover site.conf tc1 --backup first.backup --audit "$audit"
+    closed_guide '4. Sign' site.md
+    tccpctl site recover site.conf tc1 --backup first.backup --audit "$audit" --yes --wait --timeout 20m
     closed_works tc1 n1
     closed_launch later
     carol vm proof get later --needs-strict --wait --timeout 5m

@@ -163,9 +163,9 @@ site_begin()
         perimeter_step tccpctl ete new-key key-$n.pem --no-passphrase
     done
     perimeter_step tccpctl site init
-    sed -i -E '/^\[members\]/,$d; /^(customers|gateway|name-servers)/d; s/<(key-..pem.pub)>/\1/g
+    sed -i -E '/^\[members\]/,$d; /^(customers|gateway|backup-directory)/d; s/<(key-..pem.pub)>/\1/g
         s/^name = .*/name = "test"/; s|^source = .*|source = "../source"|; s/<its name>/time.test/
-        s/<file with [^>]*>/tpm-ca.pem/' site.conf
+        s/<file with [^>]*>/tpm-ca.pem/; s/<a DNS[^>]*>/192.0.2.1/' site.conf
     for ((n = 1; n <= $1; n++)); do
         printf '[member tc%d]\naddresses = {"192.0.2.1%d/24"}\n' $n $n >>site.conf
     done
@@ -243,7 +243,7 @@ guide()
 {
     local commands
 
-    commands=$(closed_commands Emergencies site.md | sed 's/ tc2 tc3//' && closed_commands "$1")
+    commands=$(closed_commands 'Other emergencies' site.md | sed 's/ tc2 tc3//' && closed_commands "$1")
     cp -p key-?.pem* ete/
     (
         # shellcheck disable=SC2317  # for those commands

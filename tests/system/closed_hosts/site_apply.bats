@@ -21,6 +21,10 @@ setup() {
     [ ! -f "$perimeter_place" ] || cd "$perimeter/desk" || return
 }
 
+teardown() {
+    unset LD_PRELOAD
+}
+
 another_site() {
     cd /
     [ ! -f "$perimeter_place" ] || perimeter_finish
@@ -64,6 +68,36 @@ refused() {
     [ ! -e approval ]
 }
 
+# has_row NOUN NAME FILTER: the list of that noun has this entry, for which the filter is true.
+has_row() {
+    operator "$1" list -o json | jq -e --arg name "$2" "any(.name == \$name and ($3))"
+}
+
+# recover MEMBER [OPTION...]: has the recovery signed, and carries it out.
+recover() {
+    run -2 tccpctl site recover site.conf "$@"
+    [[ $output == *'the recovery has 0 of 2 signatures'* ]]
+    approve 1
+    approve 2
+    # Neither the signatures nor --yes make `site apply` lose data, and `site recover` asks first.
+    run -2 site_apply
+    grep 'tccpctl site recover' failure
+    run -64 tccpctl site recover site.conf "$@"
+    [[ $output == *'will be lost'*--yes* ]]
+    tccpctl site recover site.conf "$@" --yes || [ $? = 2 ]
+}
+
+# clock_follow MEMBER...: restarts them. They and this test's commands then add $perimeter/clock to the date.
+clock_follow() {
+    local name
+
+    export LD_PRELOAD=$TOP_BUILDDIR/tests/support/tools/wall_clock.so TEST_WALL_CLOCK=$perimeter/clock
+    for name in "$@"; do
+        process_end "$name"
+        member_start "$name"
+    done
+}
+
 @test "a site from site init is strict after its two approvals" {
     another_site 1
     site_found tc1
@@ -88,6 +122,63 @@ refused() {
     is_strict yes
     grep 'must be settled .* tc1 has not confirmed' screens
     [ "$(jq -r .endorsement_not_after outcome)" = "$(operator status -o json | jq -r .endorsement_not_after)" ]
+}
+
+@test "edits of networks and customers are listed by a dry run, and then applied or refused" {
+    tccpctl user new carol --out carol.key --no-passphrase
+    tccpctl user new dave --out dave.key --no-passphrase
+    site_set customers '{"carol.key.pub", "dave.key.pub"}'
+    printf '%s\n' '[network lan]' 'range = "10.9.0.0/24"' 'dns = "2001:DB8::1"' '[network old]' >>site.conf
+    site_apply
+    site_apply --dry-run
+    [ "$(jq length outcome)" = 0 ]
+
+    sed -i '/^\[network old/d; s/^dns = .*/mtu = 1400/; s/^\[member tc1\]/&\ntime-servers = {"192.0.2.1"}/' site.conf
+    site_set customers '{"carol.key.pub"}'
+    site_apply --dry-run
+    jq -r '.[].change' outcome | cut -d , -f 1 | sort | diff - <(printf '%s\n' 'add the network lan' \
+        'give tc1 its changed configuration' 'remove the customer dave' 'remove the network '{lan,old})
+    has_row network old true
+    run -1 tccpctl site apply site.conf
+    [[ $output == *'add --yes to revoke'* ]]
+    has_row network lan '.mtu == 1400'
+    refute has_row network old true
+    has_row user dave true
+    site_apply
+    refute has_row user dave true
+
+    site_set customers '{"new/carol.key.pub"}'
+    mkdir new
+    cp dave.key.pub new/carol.key.pub
+    refused 'the user carol has another key'
+    site_set customers '{"carol.key.pub"}'
+    operator user remove carol
+    site_apply
+    grep 'carol was removed by hand' failure
+    refute has_row user carol true
+    sed -i '/^customers/d; /^\[network lan/,$d' site.conf
+}
+
+@test "the site fetches backups with an auditor's key, and site recover restores a wiped member from one" {
+    site_set backup-directory '"backups"'
+    site_apply
+    grep 'systemctl --user enable --now' failure
+    has_row user site-backup '.role == "auditor"'
+    mv operator.key withheld
+    tccpctl site backup site.conf -o json >fetched
+    mv withheld operator.key
+    site_apply
+    refute grep systemctl failure
+
+    operator host wipe tc1 --yes
+    eventually 60 tc1 -- operator cluster status --addr relay:tc1
+    run -2 site_apply
+    backup=$(realpath "$(jq -r .backup fetched)")
+    grep -F "site recover site.conf tc1 --backup $backup --audit ${backup%.backup}.audit" failure
+    recover tc1 --backup "$backup" --audit "${backup%.backup}.audit"
+    waits_for null
+    is_strict yes
+    [ "$(operator status -o json | jq .era)" = 1 ]
 }
 
 @test "each change of a renewal's approval is refused, named on the screen, or known to be harmless" {
@@ -119,8 +210,8 @@ refused() {
 @test "it also is if the site needs a new manifest after such a recovery" {
     only_with_all
     operator host wipe tc1 --yes
-    cp first.backup state/coordinator.backup
-    guide 'Recover from a backup'
+    eventually 60 tc1 -- operator cluster status --addr relay:tc1
+    recover tc1 --backup first.backup
     site_set version '"2b"'
     month_continue allow withdraw endorse
     is_strict yes
@@ -163,6 +254,22 @@ refused() {
     site_set strict true
     waits_for null
     is_strict lapsed
+}
+
+@test "an expired endorsement is renewed in one round, although the file already has the next version" {
+    clock_follow tc1
+    echo $((31 * 86400)) >"$perimeter/clock"
+    site_set version '"4"'
+    waits_for challenge
+    grep 'the endorsement has expired' failure
+    challenge=$(tccpctl ete challenge -o name)
+    round --challenge "$challenge"
+    waits_for key-holders --challenge "$challenge"
+    grep 'the manifest has 0 of 2 signatures' failure
+    [ "$(jq -r .endorsement_not_after outcome)" = "$(operator status -o json | jq -r .endorsement_not_after)" ]
+    # This is the state of a run that was killed just after it had applied the endorsement.
+    echo yes >state/renewed-offline
+    waits_for key-holders --challenge "$challenge"
 }
 
 @test "a site file of 0.4 founds a site that is not strict" {
@@ -253,4 +360,49 @@ refused() {
     member_install tc3
     waits_for null
     is_strict yes
+}
+
+@test "one of three members continues alone after the endorsement has expired too" {
+    only_with_all
+    another_site 3
+    site_found tc1 tc2 tc3
+    clock_follow tc1 tc2
+    process_end tc3
+    echo $((31 * 86400)) >"$perimeter/clock"
+    challenge=$(tccpctl ete challenge -o name)
+    round --challenge "$challenge"
+    process_end tc1
+    run -2 site_apply
+    grep -F 'tccpctl site recover site.conf tc2`' failure
+    run -1 tccpctl site recover site.conf tc1 --backup state/bundle.tccp
+    [[ $output == *'tc2 still runs with the seed'* ]]
+    recover tc2
+    member_start tc1
+    member_start tc3
+    waits_for null
+    is_strict yes
+    [ "$(operator status -o json | jq .era)" = 1 ]
+}
+
+@test "a backup is restored on a new server, after a manifest that names it" {
+    only_with_all
+    another_site 1
+    site_set strict false
+    site_found tc1
+    operator cluster backup last.backup --wait
+    process_end tc1
+    sed -i 's/member tc1/member tc2/; s/192.0.2.11/192.0.2.12/' site.conf
+    run -2 tccpctl site recover site.conf tc2 --backup last.backup
+    member_install tc2
+    operator host evidence tc2 evidence-tc2 --wait
+    run -2 tccpctl site recover site.conf tc2 --backup last.backup
+    [[ $output == *'the manifest has 0 of 2 signatures'* ]]
+    for key in 1 2; do
+        tccpctl ete inventory --key key-$key.pem --yes evidence-tc2
+        approve $key
+    done
+    recover tc2 --backup last.backup
+    waits_for null
+    operator perimeter show --closed statement
+    [ "$(operator status -o json | jq -r .leader)" = tc2 ]
 }

@@ -115,6 +115,33 @@ line_of() {
     [ ! -e db.key ]
 }
 
+@test "settings that cannot work are refused before the images are built" {
+    local bare='/^name-servers/d; s/time.example/192.0.2.1/'
+
+    files_make
+    tccpctl user new operator --out operator.key --no-passphrase
+    refused 's/key-1.pem.pub/operator.key.pub/' "operator.key.pub is the operator's own key"
+    refused '/^image-networks/d' 'n1 may not download from the image store at 192.0.2.1'
+    refused 's|https://192.0.2.1/|https://[fd00::1]:8443/|' 'n1 may not download from the image store at fd00::1'
+    refused '/^image-ca/d' 'n1 does not know the CA of the image store'
+    refused '/^name-servers/d' 'tc1 cannot resolve the time server time.example'
+    refused "$bare; s|//192.0.2.1/|//store.example/|" 'n1 cannot resolve the image store store.example'
+    refused "$bare; s|^.member tc2.|&\nreach = \"tc2.example\"|" 'tc1 cannot resolve the member tc2.example'
+    refused '/^strict/d; /^build-options/d; s/^name-servers.*/time-servers = {"ntp.example"}/' 'time server ntp.example'
+    refused 's/^zone = .*/zone = "a b"/' "site.conf:$(line_of ^zone): zone: "
+    refused 's/^.member tc2./&\nzone = "a"/' 'only nodes have a zone'
+}
+
+@test "a dry run checks a new site, and creates no key, root, image or drive" {
+    files_make
+    sed "s|^source = .*|source = \"$TOP_SRCDIR\"|" example.conf >site.conf
+    run -0 tccpctl site apply site.conf --dry-run
+    [[ $output == *"operator's key"*perimeter.root*'images of version 1'*drives/n1.img*'found the coordinator'* ]]
+    [ -z "$(find . -name 'operator.*' -o -name 'db.*' -o -name client.conf -o -name ete -o -name images -o -name drives)" ]
+    sed -i '/^image-ca/d' site.conf
+    run -1 tccpctl site apply site.conf --dry-run
+}
+
 @test "two users cannot share a key or a name, and a customer without a login is named" {
     local login
 
@@ -178,10 +205,10 @@ line_of() {
     [[ $output == *'../tccp/appliance/build'* ]]
 }
 
-@test "a site file from another editor is read alike, and a failed step is named" {
+@test "a site file from another editor is read alike" {
     sed 's/$/\r/; s/^\[node n1\]/  [ Node n1 ] # a comment/' example.conf | iconv -t UTF-16 >site.conf
     run -4 tccpctl site apply site.conf --no-passphrase
-    [[ $output == *'ete init'*key-1.pem.pub* ]]
+    [[ $output == *key-1.pem.pub* ]]
     files_make
     run ! tccpctl site apply site.conf
     [[ $output == *'../tccp/appliance/build'* ]]

@@ -1,0 +1,457 @@
+#include "cli/site/site_rescue.h"
+
+#include "cli/common/connect.h"
+#include "cli/perimeter/cluster_backup.h"
+#include "cli/site/site_approval.h"
+#include "cli/site/site_backups.h"
+#include "cli/site/site_manifest.h"
+
+#include "lib/base/message.h"
+#include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
+#include "lib/perimeter/recovery.h"
+#include "lib/protocol/cluster/member_status.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The saved bundle has an endorsement that the coordinator may not have applied. */
+#define RENEWED "renewed-offline"
+/* The era of an order that the member may have carried out. */
+#define ORDERED "recovery-ordered"
+/* The boot in which the member has made the pending request. */
+#define ASKED_IN "recovery-asked-in"
+/* The saved bundle has a manifest that the member has not started with. */
+#define UNREAD "manifest-unread"
+#define PART "state/part"
+
+enum { STATUS_TIMEOUT_S = 20, LEADER_POLL_COUNT = 30 };
+
+/* What the members say over their relays, which need neither a leader nor an endorsement. */
+struct diagnosis {
+    const struct site_host *with_seed; /* If possible, this is not the one that is to continue. */
+    const struct site_host *latest;    /* It has the latest state of those with the seed. */
+    size_t hopeful_count;              /* These have the seed, or are still starting. */
+    bool has_leader, lacks_manifest;
+    uint64_t era, applied_index;
+};
+
+static void member_ask(const struct site *site, const struct site_host *host,
+                       struct diagnosis *found)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct client_failure failure = {0};
+    const Tccp__StatusReply *status;
+    struct cli cli = *site->cli;
+
+    cli.client.failure = &failure;
+    cli.client.timeout_s = STATUS_TIMEOUT_S;
+    cli.option_count = 0;
+    if (cli_session_open_relay(&cli, host->section->name, site->key, &session) != EXIT_DONE ||
+        session_ask_status(session, &response) != EXIT_DONE) {
+        found->hopeful_count++;
+        return;
+    }
+    status = response->status;
+    if (wire_phase_of(status->phase) != WIRE_PHASE_RUNNING &&
+        wire_phase_of(status->phase) != WIRE_PHASE_ENDORSEMENT_EXPIRED) {
+        return;
+    }
+    found->hopeful_count++;
+    if (!found->with_seed || !site->survivor || strcmp(host->section->name, site->survivor) != 0) {
+        found->with_seed = host;
+    }
+    if (!found->latest || status->applied_index > found->applied_index) {
+        found->latest = host;
+        found->applied_index = status->applied_index;
+    }
+    if (*status->leader && status->own && status->own->endorsement_not_after_s > now_s()) {
+        found->has_leader = true;
+        found->era = status->era;
+        found->lacks_manifest = status->manifest_version < status->manifest_version_min;
+    }
+}
+
+static struct diagnosis diagnose(const struct site_pass *pass)
+{
+    struct diagnosis found = {0};
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (host->section->kind == SITE_SECTION_MEMBER && host->answers) {
+            member_ask(pass->site, host, &found);
+        }
+    }
+    return found;
+}
+
+/* --- an expired endorsement --- */
+
+static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
+{
+    struct site *site = pass->site;
+    OWN(site_step) struct site_step requests = {0};
+    struct client_failure failure = {0};
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        const char *name = pass->hosts->items[i].section->name;
+
+        /* One member's request is enough, and an empty member makes none. */
+        if (pass->hosts->items[i].section->kind == SITE_SECTION_MEMBER &&
+            pass->hosts->items[i].answers &&
+            site_try(site,
+                     phrase_of("cluster request --addr relay:%s --challenge %s --out "
+                               "state/%s.request --timeout 2m",
+                               name, challenge, name)
+                         .text,
+                     &failure)) {
+            site_step_add(&requests, "state/%s.request", name);
+        }
+    }
+    if (requests.count == 0) {
+        return site_wait(site, "hosts", "no member has made a request for the endorsement (%s)",
+                         failure.text);
+    }
+    CLI_TRY(site_policy_make(site, pass->hosts, &pass->policy));
+    CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, NULL, true,
+                                          site_strict_in_force()));
+    return site_remember(site, "challenge", challenge);
+}
+
+static enum exit_code renew(struct site_pass *pass)
+{
+    struct site *site = pass->site;
+    const char *challenge = option_value(site->cli, "challenge");
+
+    if (pass->bundle->manifest_expired) {
+        return report(
+            site->cli, EXIT_FAILED,
+            "use the single commands, as in docs/operate/site.md under \"Other emergencies\"",
+            "both the endorsement and the manifest have expired");
+    }
+    if (site->plan) {
+        (void)site_will(site, "have the expired endorsement renewed, which needs --challenge");
+        return site_pass_changed(pass);
+    }
+    if (challenge && strcmp(challenge, site_recall("challenge").text) != 0) {
+        CLI_TRY(renewal_ask(pass, challenge));
+    } else if (!pass->pending || pass->pending->request.len == 0) {
+        return site_wait(site, "challenge",
+                         "the endorsement has expired at %s; have a key holder run `tccpctl ete "
+                         "challenge`, and give the new result as --challenge",
+                         time_show(pass->bundle->endorsement.not_after_s).text);
+    }
+    CLI_TRY(site_approval_await(site, pass->threshold));
+    note(site->cli, "Giving the members the new endorsement.");
+    CLI_TRY(site_remember(site, RENEWED, "yes"));
+    CLI_TRY(site_approval_bundle(site, false));
+    site_approval_discard();
+    return site_pass_changed(pass);
+}
+
+/* --- lost members --- */
+
+static enum exit_code loss_explain(struct site_pass *pass, const struct diagnosis *found)
+{
+    struct site *site = pass->site;
+    const struct phrase backup = site_backups_latest(site, "backup"),
+                        audit = site_backups_latest(site, "audit");
+    const struct site_host *member = found->latest;
+
+    for (size_t i = 0; !found->latest && i < pass->hosts->count; i++) {
+        const struct site_host *host = &pass->hosts->items[i];
+
+        if (host->section->kind == SITE_SECTION_MEMBER &&
+            (!member || (host->answers && !member->answers))) {
+            member = host;
+        }
+    }
+    ASSERT(member);
+    return site_wait(site, "hosts",
+                     "too few members work (%s: %s); bringing them back loses nothing; if they are "
+                     "lost for good, run `tccpctl site recover %s %s%s%s%s%s`",
+                     member->section->name, phrase_of("%.200s", member->text.text).text,
+                     argument_at(site->cli, 0), member->section->name,
+                     found->latest ? "" : " --backup ",
+                     found->latest ? "" : phrase_of("%s", *backup.text ? backup.text : "FILE").text,
+                     *audit.text ? " --audit " : "", audit.text);
+}
+
+/* Returns false unless the pending request is the one that this command would make. */
+static bool request_is_current(const struct site_pass *pass, const struct site_host *member,
+                               const struct digest *backup, struct recovery *ret_draft)
+{
+    return pass->pending && pass->pending->recovery.len > 0 &&
+           recovery_request_check(protobuf_view(pass->pending->recovery), pass->bundle->manifest,
+                                  now_s(), ret_draft, NULL) == STATUS_OK &&
+           strcmp(ret_draft->member, member->section->name) == 0 &&
+           ret_draft->has_backup == (backup != NULL) &&
+           (!backup || (digest_equal(&ret_draft->backup, backup) &&
+                        strcmp(site_recall(ASKED_IN).text, member->boot.text) == 0));
+}
+
+/* New members, and manifests that were signed but not applied, need a manifest before the order. */
+static enum exit_code restore_prepare(struct site_pass *pass, const struct site_host *member)
+{
+    struct site *site = pass->site;
+    const struct phrase version = phrase_of("%" PRIu64, pass->bundle->manifest->version);
+
+    if (!*site_recall(UNREAD).text) {
+        CLI_TRY(site_remember(site, UNREAD, version.text));
+    }
+    CLI_TRY(site_policy_make(site, pass->hosts, &pass->policy));
+    CLI_TRY(site_manifest_settle(pass));
+    if (pass->has_changed || strcmp(site_recall(UNREAD).text, version.text) == 0) {
+        return EXIT_DONE;
+    }
+    note(site->cli, "Rebooting %s, so that it starts with the new manifest.",
+         member->section->name);
+    CLI_TRY(site_run(site, "host reboot %s --yes --timeout 15m", member->section->name));
+    CLI_TRY(site_remember(site, UNREAD, version.text));
+    return site_pass_changed(pass);
+}
+
+static enum exit_code order_give(struct site_pass *pass, const struct recovery *draft)
+{
+    struct site *site = pass->site;
+    OWN(site_step) struct site_step step = {0};
+    enum exit_code exit_code;
+
+    note(site->cli,
+         "All changes after %s will be lost. The other members must be off or empty, or there will "
+         "be two coordinators.",
+         time_show(draft->state_time_s).text);
+    CLI_TRY(confirm(site->cli, "Let %s continue alone", draft->member));
+    CLI_TRY(site_remember(site, ORDERED, phrase_of("%" PRIu64, draft->era).text));
+    site_step_add(&step, "cluster recover --addr relay:%s --order " SITE_SIGNED " --timeout 5m",
+                  draft->member);
+    if (*site->audit_path) {
+        site_step_add(&step, "--audit %s", site->audit_path);
+    }
+    exit_code = site_run_step(site, &step, NULL, false);
+    if (exit_code != EXIT_DONE) {
+        note(site->cli, "Repeat this command. If the order is void, first remove state/pending to "
+                        "get a new request.");
+        return exit_code;
+    }
+    site->survivor = NULL;
+    site_approval_discard();
+    return site_pass_changed(pass);
+}
+
+static enum exit_code request_ask(struct site_pass *pass, const struct site_host *member)
+{
+    struct site *site = pass->site;
+    OWN(site_step) struct site_step step = {0};
+
+    site_step_add(&step, "cluster recover --addr relay:%s --out state/recovery" SITE_PATIENTLY,
+                  site->survivor);
+    if (*site->backup_path) {
+        site_step_add(&step, "--backup %s", site->backup_path);
+    }
+    note(site->cli, "Asking %s for a request, which changes nothing. Keep it running.",
+         site->survivor);
+    CLI_TRY(site_run_step(site, &step, NULL, false));
+    CLI_TRY(site_remember(site, ASKED_IN, member->boot.text));
+    CLI_TRY(site_approval_ask_recovery(site, "state/recovery"));
+    approval_cleanup(&pass->pending);
+    pass->pending = NULL;
+    return site_approval_pending(site, &pass->pending);
+}
+
+static enum exit_code recover(struct site_pass *pass, const struct diagnosis *found)
+{
+    struct site *site = pass->site;
+    const struct site_host *member = pass->hosts->items;
+    OWN(loaded_backup) struct loaded_backup backup = {0};
+    const struct digest *backup_id = *site->backup_path ? &backup.verified.id : NULL;
+    struct recovery draft;
+
+    while (strcmp(member->section->name, site->survivor) != 0) {
+        member++;
+    }
+    if (found->with_seed && found->with_seed != member) {
+        const char *name = found->with_seed->section->name;
+
+        return report(
+            site->cli, EXIT_FAILED,
+            phrase_of(
+                "recover from that member without --backup, or run `tccpctl host poweroff %s`",
+                name)
+                .text,
+            "%s still runs with the seed, so there would be two coordinators", name);
+    }
+    if (backup_id) {
+        CLI_TRY(cluster_backup_load(site->cli, site->backup_path, &site->perimeter_id, &backup));
+        if (backup.verified.bundle->manifest->epoch != site_epoch(site) ||
+            site_pass_asks_for_next_epoch(pass)) {
+            return report(site->cli, EXIT_FAILED,
+                          "give the last backup, with its epoch as members-epoch; "
+                          "docs/operate/rotation.md says how to restore an earlier epoch",
+                          "the backup is not from the site's epoch");
+        }
+        CLI_TRY(site_hosts_make_drives(site, pass->hosts));
+    }
+    if (!member->answers || !*member->version) {
+        return site_wait(site, site_host_needs_drive(member) ? "drives" : "hosts",
+                         "%s has to run%s (%s)", site->survivor,
+                         site_host_needs_drive(member) ? " from its image in drives/" : "",
+                         member->text.text);
+    }
+    if (!request_is_current(pass, member, backup_id, &draft)) {
+        CLI_TRY(backup_id ? restore_prepare(pass, member) : EXIT_DONE);
+        if (pass->has_changed) {
+            return EXIT_DONE;
+        }
+        CLI_TRY(request_ask(pass, member));
+        if (!request_is_current(pass, member, backup_id, &draft)) {
+            return report(site->cli, EXIT_FAILED, "check the clocks, and see `tccpctl host status`",
+                          "the key holders would refuse the request of %s", site->survivor);
+        }
+        note(site->cli, "The recovery would return to the state of %s.",
+             time_show(draft.state_time_s).text);
+    }
+    CLI_TRY(site_approval_await(site, pass->threshold));
+    return order_give(pass, &draft);
+}
+
+/* --- once there is a leader again --- */
+
+static enum exit_code part_save(const struct site *site, bool is_manifest, const char *path)
+{
+    OWN(message) Tccp__PerimeterBundle *message = NULL;
+    OWN(bytes) struct bytes bundle = {0}, part = {0};
+
+    CLI_TRY(file_load(&site->cli->client, SITE_BUNDLE, BUNDLE_SIZE_MAX, &bundle));
+    CLI_TRY(cli_check(site->cli, "read " SITE_BUNDLE,
+                      bundle_read(bytes_view(&bundle), &message, NULL)));
+    CLI_TRY(cli_check(
+        site->cli, "read " SITE_BUNDLE,
+        protobuf_pack(is_manifest ? &message->manifest->base : &message->endorsement->base,
+                      BUNDLE_SIZE_MAX, &part)));
+    return file_store(&site->cli->client, path, 0644, bytes_view(&part));
+}
+
+static enum exit_code renewal_finish(const struct site *site)
+{
+    struct client_failure failure = {0};
+
+    note(site->cli, "Applying the endorsement.");
+    CLI_TRY(part_save(site, false, PART));
+    /* A run that was killed may have applied it. */
+    if (!site_try(site, "perimeter apply --endorsement " PART " --yes" SITE_PATIENTLY, &failure) &&
+        !strstr(failure.text, refusal_sentence(REFUSAL_ALREADY_EXISTS))) {
+        return report(site->cli, EXIT_FAILED, failure.hint, "%s", failure.text);
+    }
+    return site_remember(site, RENEWED, "");
+}
+
+static enum exit_code recovery_finish(struct site_pass *pass, const struct diagnosis *found)
+{
+    struct site *site = pass->site;
+    struct client_failure failure = {0};
+
+    CLI_TRY(site_policy_make(site, pass->hosts, &pass->policy));
+    CLI_TRY(site_policy_upload(site, &pass->policy));
+    if (found->lacks_manifest) {
+        /* The command finds the statements beside this file. */
+        CLI_TRY(part_save(site, true, SITE_KEPT));
+        CLI_TRY(site_run(site, "perimeter apply " SITE_KEPT " --yes" SITE_PATIENTLY));
+    }
+    /* A strict site gets its statements back in the next pass. */
+    if (site_strict_in_force() == STRICT_OFF && file_exists(SITE_KEPT ".closed") &&
+        !site_try(site, "perimeter apply --closed " SITE_KEPT ".closed --yes" SITE_PATIENTLY,
+                  &failure)) {
+        client_warn(&site->cli->client, "site-step", "%s", failure.text);
+    }
+    if (*site->audit_path && *site->backup_path) {
+        CLI_TRY(site_run(site, "audit import %s" SITE_PATIENTLY, site->audit_path));
+    }
+    note(site->cli,
+         "The coordinator is recovered. `tccpctl status` lists what it may have forgotten.");
+    CLI_TRY(site_remember(site, ORDERED, ""));
+    return site_pass_changed(pass);
+}
+
+static enum exit_code finish(struct site_pass *pass, const struct diagnosis *found)
+{
+    struct site *site = pass->site;
+    const uint64_t ordered = strtoull(site_recall(ORDERED).text, NULL, 10);
+
+    /* The order has been carried out, or the members have come back without it. */
+    if (pass->pending && pass->pending->recovery.len > 0) {
+        site_approval_discard();
+        return site_pass_changed(pass);
+    }
+    if (*site_recall(RENEWED).text) {
+        CLI_TRY(renewal_finish(site));
+        return site_pass_changed(pass);
+    }
+    if (ordered != 0 && found->era >= ordered) {
+        site->survivor = NULL;
+        return recovery_finish(pass, found);
+    }
+    if (site->survivor) {
+        note(site->cli, "The coordinator has a leader, so nothing is recovered.");
+        site->survivor = NULL;
+    }
+    (void)unlink("state/" ORDERED);
+    (void)unlink("state/" UNREAD);
+    return EXIT_DONE;
+}
+
+static bool is_ordinary_day(const struct site_pass *pass)
+{
+    bool is_serving = false;
+
+    for (size_t i = 0; i < pass->hosts->count; i++) {
+        is_serving |= pass->hosts->items[i].section->kind == SITE_SECTION_MEMBER &&
+                      pass->hosts->items[i].is_serving;
+    }
+    return is_serving && pass->bundle->endorsed && !pass->site->survivor &&
+           !*site_recall(RENEWED).text && !*site_recall(ORDERED).text &&
+           (!pass->pending || pass->pending->recovery.len == 0);
+}
+
+enum exit_code site_rescue(struct site_pass *pass)
+{
+    struct site *site = pass->site;
+    const size_t majority = pass->bundle->manifest->member_count / 2 + 1;
+    struct diagnosis found;
+
+    if (is_ordinary_day(pass)) {
+        return EXIT_DONE;
+    }
+    found = diagnose(pass);
+    /* An election may be under way, or the members may just have got their endorsement. */
+    for (unsigned i = 0; !found.has_leader && pass->bundle->endorsed && !site->survivor &&
+                         found.hopeful_count >= majority && i < LEADER_POLL_COUNT;
+         i++) {
+        if (i == 0) {
+            note(site->cli, "Waiting for the members to elect a leader.");
+        }
+        (void)sleep(2);
+        found = diagnose(pass);
+    }
+    if (found.has_leader) {
+        return site->plan ? EXIT_DONE : finish(pass, &found);
+    }
+    site->is_down = true;
+    /* A survivor needs a valid endorsement first, and a restored backup gets one afterwards. */
+    if (!pass->bundle->endorsed && found.with_seed) {
+        return renew(pass);
+    }
+    if (site->survivor) {
+        return recover(pass, &found);
+    }
+    if (found.hopeful_count >= majority) {
+        return site_wait(
+            site, "hosts",
+            "the members run, but have no leader; `tccpctl host status NAME` says why");
+    }
+    return loss_explain(pass, &found);
+}
