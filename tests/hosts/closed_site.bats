@@ -84,6 +84,28 @@ has_key() {
         2 * $(commands_under '4. Sign') + $(commands_under '5. Run a VM'))) -le 16 ]
 }
 
+@test "site test passes on the site, and reports the TPMs' times without a name or an address" {
+    mkdir guest
+    ln -s "$programs"/guest/demo/{kernel,initrd,disk.raw} guest/
+    ln -s "$programs/guest/demo/cmdline" guest/user-cmdline
+    closed_works tc1 n1
+    run tccpctl site test guest --customer carol.key --change-leader --out report.json --timeout "${closed_patience_s}s"
+    echo "$output"
+    [ "$(carol vm list -o name --wait --timeout 5m)" = web ]
+    # The site is as it was, so the later tests can run even if this one fails.
+    # shellcheck disable=SC2317  # bats calls it
+    teardown() {
+        [ -n "${BATS_TEST_COMPLETED:-}" ] || logs tc1 n1
+    }
+    cat report.json
+    [ "$status" = 0 ]
+    # There is only one node and one member.
+    [ "$(jq -r '[.steps[] | select(.result != "passed").step] | join(" ")' report.json)" = 'migration leader' ]
+    jq -e '.passed and .strict and all(.hosts[]; .tpm_command_ms > 0) and .hosts.node_1.tpm_quote_ms > 0' report.json
+    refute grep -wE 'carol|tc1|n1|example|tccp1|192\.0\.2' report.json
+    [ "$(carol image list -o json --wait --timeout 5m | jq length)" = 1 ]
+}
+
 @test "a second run changes nothing" {
     run -0 tccpctl site apply site.conf
     [ ! -e approval ]
