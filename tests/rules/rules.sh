@@ -593,6 +593,19 @@ rule_only_two_pages_speak_of_earlier_releases()
     done
 }
 
+# A pattern fails without a word on a text with another layout or CRLF, and the key holders then sign the wrong one.
+rule_no_page_edits_a_manifest_with_a_pattern()
+{
+    local page file='(\bmanifest\b|identities/)' tool='\b(sed|[gm]?awk|perl)\b'
+
+    texts | grep -E '^docs/(.*\.md|man/.*)$|(^|/)README\.md$' | grep -v '^tests/' | while read -r page; do
+        sed -z 's/\\\n//g' "$top/$page" | grep -E "$tool.*$file|$file.*\| *$tool|>> *manifest\b" |
+            while read -r line; do
+                printf '%s: use tccpctl perimeter edit for: %s\n' "$page" "$line"
+            done
+    done
+}
+
 # Each key in the parser's table is an item of manifest(5), under the heading of its section.
 rule_manifest_page_names_every_key()
 {

@@ -246,6 +246,9 @@ bites only_two_pages_speak_of_earlier_releases a_man_page_names_no_older_program
 put lib/README.md 'It needs command level 8.\n'
 bites only_two_pages_speak_of_earlier_releases a_readme_names_no_command_level 'README.md: "level 8"'
 
+put docs/bad.md 'sed -i -e /ek/d \\\n    -e /ak/d manifest\n'
+bites no_page_edits_a_manifest_with_a_pattern a_continued_sed_is_found 'bad.md: use tccpctl perimeter edit'
+
 put tests/bad.bats '@test "x" {\n    [ -e a ] && [ -e b ]\n    true\n}\n'
 bites no_assertion_is_ignored the_first_of_two_assertions_counts 'tests/bad.bats:2: a failure before &&'
 put tests/bad.bats '@test "x" {\n    n=$(count) &&\n        [ "$n" = 1 ]\n    true\n}\n'
