@@ -276,7 +276,7 @@ static void times_log(struct host *host, const struct tpm_times *now)
         time_has_changed(before->counter_ms, now->counter_ms) ||
         time_has_changed(before->ek_ms, now->ek_ms)) {
         host->logged_times = *now;
-        log_event(host->config.is_closed ? LOG_NOTICE : LOG_INFO, "tpm-times",
+        log_event(host->config.is_closed ? LOG_NOTICE : LOG_DEBUG, "tpm-times",
                   "command_ms=%u quote_ms=%u counter_ms=%u ek_ms=%u", now->command_ms,
                   now->quote_ms, now->counter_ms, now->ek_ms);
     }
