@@ -313,7 +313,7 @@ TESTS += %D%/closed_hosts/host.bats
 LONG_TESTS += %D%/closed_hosts/host_update.bats %D%/closed_hosts/site_month.bats
 
 # Closed members, without booting a host.
-TESTS += %D%/closed_hosts/closed_member.bats %D%/closed_hosts/rollback.bats
+TESTS += %D%/closed_hosts/closed_member.bats %D%/closed_hosts/rollback.bats %D%/closed_hosts/slow_tpm.bats
 LONG_TESTS += %D%/closed_hosts/rollback_strict.bats
 LONG_TESTS += %D%/closed_hosts/closed_members.bats
 check_PROGRAMS += tests/support/tools/member_init
