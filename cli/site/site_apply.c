@@ -152,26 +152,11 @@ static enum exit_code hosts_await(struct site_pass *pass, bool needs_service)
 
 /* --- endorsements --- */
 
-/* The first member founds the coordinator, and stays the founder if the site file is reordered. */
-static const struct site_host *founder_find(const struct site_pass *pass)
-{
-    const struct phrase name = site_recall("founder");
-
-    for (size_t i = 0; i < pass->hosts->count; i++) {
-        const struct site_section *section = pass->hosts->items[i].section;
-
-        if (section->kind == SITE_SECTION_MEMBER &&
-            (!*name.text || strcmp(section->name, name.text) == 0)) {
-            return &pass->hosts->items[i];
-        }
-    }
-    return NULL;
-}
-
 static enum exit_code found(struct site_pass *pass)
 {
     struct site *site = pass->site;
-    const struct site_host *founder = founder_find(pass);
+    /* The first member founds the coordinator, and stays the founder if the file is reordered. */
+    const struct site_host *founder = site_hosts_member(pass->hosts, site_recall("founder").text);
     OWN(site_step) struct site_step requests = {0};
 
     if (!founder) {

@@ -36,6 +36,18 @@ void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts)
     }
 }
 
+const struct site_host *site_hosts_member(const struct site_hosts *hosts, const char *name)
+{
+    for (size_t i = 0; i < hosts->count; i++) {
+        const struct site_section *section = hosts->items[i].section;
+
+        if (section->kind == SITE_SECTION_MEMBER && (!*name || strcmp(section->name, name) == 0)) {
+            return &hosts->items[i];
+        }
+    }
+    return NULL;
+}
+
 void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest)
 {
     static const char *const suffixes[] = {"seen", "conf", "request", "zone", "drive"};
@@ -269,14 +281,10 @@ static enum exit_code model_learn(const struct site *site, struct host_client *c
     candidate = phrase_of("state/models/%s-%s", host->section->name,
                           hex_short(protobuf_view(client->state->boot)).text);
     if (!file_exists(directory.text)) {
-        struct cli checking = *cli;
-        struct site quiet = *site;
-
         if (!file_exists(candidate.text)) {
             CLI_TRY(evidence_folder_store(cli, candidate.text, &evidence));
         }
-        quiet.cli = &checking;
-        if (site_run(&quiet, "host check %s", candidate.text) != EXIT_DONE) {
+        if (!site_try(site, phrase_of("host check %s", candidate.text).text, cli->client.failure)) {
             return report(cli, EXIT_FAILED, "",
                           "this boot cannot be approved; `tccpctl host check %s` says why",
                           candidate.text);

@@ -28,6 +28,8 @@ struct site_hosts {
 };
 
 void site_hosts_list(const struct site *site, struct site_hosts *ret_hosts);
+/* Returns the member of that name, the first member if the name is empty, or NULL. */
+const struct site_host *site_hosts_member(const struct site_hosts *hosts, const char *name);
 /* Forgets the hosts that are in neither the site file nor the manifest, which may be NULL. Their
  * names can then be given to other machines. */
 void site_hosts_forget(const struct site_hosts *hosts, const struct manifest *manifest);

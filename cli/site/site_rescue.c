@@ -32,10 +32,9 @@ enum { STATUS_TIMEOUT_S = 20, LEADER_POLL_COUNT = 30 };
 /* What the members say over their relays, which need neither a leader nor an endorsement. */
 struct diagnosis {
     const struct site_host *with_seed; /* If possible, this is not the one that is to continue. */
-    const struct site_host *latest;    /* It has the latest state of those with the seed. */
     size_t hopeful_count;              /* These have the seed, or are still starting. */
     bool has_leader, lacks_manifest;
-    uint64_t era, applied_index;
+    uint64_t era;
 };
 
 static void member_ask(const struct site *site, const struct site_host *host,
@@ -63,10 +62,6 @@ static void member_ask(const struct site *site, const struct site_host *host,
     found->hopeful_count++;
     if (!found->with_seed || !site->survivor || strcmp(host->section->name, site->survivor) != 0) {
         found->with_seed = host;
-    }
-    if (!found->latest || status->applied_index > found->applied_index) {
-        found->latest = host;
-        found->applied_index = status->applied_index;
     }
     if (*status->leader && status->own && status->own->endorsement_not_after_s > now_s()) {
         found->has_leader = true;
@@ -158,27 +153,18 @@ static enum exit_code renew(struct site_pass *pass)
 static enum exit_code loss_explain(struct site_pass *pass, const struct diagnosis *found)
 {
     struct site *site = pass->site;
-    const struct phrase backup = site_backups_latest(site, "backup"),
-                        audit = site_backups_latest(site, "audit");
-    const struct site_host *member = found->latest;
+    const struct phrase backup = site_backups_latest(site, "backup");
+    const struct phrase audit = site_backups_latest(site, "audit");
+    const struct site_host *member = found->with_seed ?: site_hosts_member(pass->hosts, "");
+    struct phrase options = phrase_of("%s%s", *audit.text ? " --audit " : "", audit.text);
 
-    for (size_t i = 0; !found->latest && i < pass->hosts->count; i++) {
-        const struct site_host *host = &pass->hosts->items[i];
-
-        if (host->section->kind == SITE_SECTION_MEMBER &&
-            (!member || (host->answers && !member->answers))) {
-            member = host;
-        }
+    if (!found->with_seed) {
+        options = phrase_of(" --backup %s%s", *backup.text ? backup.text : "FILE", options.text);
     }
-    ASSERT(member);
     return site_wait(site, "hosts",
-                     "too few members work (%s: %s); bringing them back loses nothing; if they are "
-                     "lost for good, run `tccpctl site recover %s %s%s%s%s%s`",
-                     member->section->name, phrase_of("%.200s", member->text.text).text,
-                     argument_at(site->cli, 0), member->section->name,
-                     found->latest ? "" : " --backup ",
-                     found->latest ? "" : phrase_of("%s", *backup.text ? backup.text : "FILE").text,
-                     *audit.text ? " --audit " : "", audit.text);
+                     "too few members work; bringing them back loses nothing; if they are lost for "
+                     "good, run `tccpctl site recover %s %s%s`",
+                     argument_at(site->cli, 0), member->section->name, options.text);
 }
 
 /* Returns false unless the pending request is the one that this command would make. */
@@ -263,28 +249,33 @@ static enum exit_code request_ask(struct site_pass *pass, const struct site_host
     return site_approval_pending(site, &pass->pending);
 }
 
+static enum exit_code rival_check(const struct site *site, const struct diagnosis *found,
+                                  const struct site_host *member)
+{
+    const char *name = found->with_seed ? found->with_seed->section->name : NULL;
+
+    if (!name || found->with_seed == member) {
+        return EXIT_DONE;
+    }
+    return report(
+        site->cli, EXIT_FAILED,
+        phrase_of("recover from that member without --backup, or run `tccpctl host poweroff %s`",
+                  name)
+            .text,
+        "%s still runs with the seed, so there would be two coordinators", name);
+}
+
 static enum exit_code recover(struct site_pass *pass, const struct diagnosis *found)
 {
     struct site *site = pass->site;
-    const struct site_host *member = pass->hosts->items;
+    const struct site_host *member = site_hosts_member(pass->hosts, site->survivor);
     OWN(loaded_backup) struct loaded_backup backup = {0};
     const struct digest *backup_id = *site->backup_path ? &backup.verified.id : NULL;
     struct recovery draft;
 
-    while (strcmp(member->section->name, site->survivor) != 0) {
-        member++;
-    }
-    if (found->with_seed && found->with_seed != member) {
-        const char *name = found->with_seed->section->name;
-
-        return report(
-            site->cli, EXIT_FAILED,
-            phrase_of(
-                "recover from that member without --backup, or run `tccpctl host poweroff %s`",
-                name)
-                .text,
-            "%s still runs with the seed, so there would be two coordinators", name);
-    }
+    /* Each of several survivors may show how old its state is, before the others are switched off.
+     */
+    CLI_TRY(backup_id ? rival_check(site, found, member) : EXIT_DONE);
     if (backup_id) {
         CLI_TRY(cluster_backup_load(site->cli, site->backup_path, &site->perimeter_id, &backup));
         if (backup.verified.bundle->manifest->epoch != site_epoch(site) ||
@@ -316,6 +307,7 @@ static enum exit_code recover(struct site_pass *pass, const struct diagnosis *fo
              time_show(draft.state_time_s).text);
     }
     CLI_TRY(site_approval_await(site, pass->threshold));
+    CLI_TRY(rival_check(site, found, member));
     return order_give(pass, &draft);
 }
 

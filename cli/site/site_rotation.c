@@ -16,19 +16,6 @@ bool site_rotation_is_under_way(void)
     return *site_recall(SUCCESSOR).text;
 }
 
-/* Without a name, this is the first member. */
-static const struct site_host *member_find(const struct site_hosts *hosts, const char *name)
-{
-    for (size_t i = 0; i < hosts->count; i++) {
-        const struct site_section *section = hosts->items[i].section;
-
-        if (section->kind == SITE_SECTION_MEMBER && (!*name || strcmp(section->name, name) == 0)) {
-            return &hosts->items[i];
-        }
-    }
-    return NULL;
-}
-
 enum exit_code site_rotation_check(struct site *site, const struct site_hosts *hosts)
 {
     size_t member_count = 0;
@@ -64,7 +51,7 @@ enum exit_code site_rotation_begin(const struct site *site, const struct site_ho
     const struct client_context *client = &site->cli->client;
     const struct phrase backup = phrase_of("backup-before-epoch-%" PRIu64, site_epoch(site));
     const struct site_host *successor =
-        member_find(hosts, site_recall(SUCCESSOR).text) ?: member_find(hosts, "");
+        site_hosts_member(hosts, site_recall(SUCCESSOR).text) ?: site_hosts_member(hosts, "");
     OWN(bytes) struct bytes manifest = {0};
 
     CLI_TRY(site_run(site, "cluster backup %s" SITE_PATIENTLY, backup.text));
@@ -115,7 +102,7 @@ enum exit_code site_rotation_continue(struct site *site, const struct site_hosts
                                       const Tccp__Approval *pending, size_t threshold)
 {
     const struct phrase name = site_recall(SUCCESSOR);
-    const struct site_host *successor = member_find(hosts, name.text);
+    const struct site_host *successor = site_hosts_member(hosts, name.text);
     OWN(site_step) struct site_step requests = {0};
 
     if (!successor) {

@@ -10,25 +10,23 @@
 #include "lib/client/base/files.h"
 #include "lib/client/base/words.h"
 
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /*
  * The records state/network-NAME and state/user-NAME say what the site file has had. Nothing else
  * is ever removed, and a customer whom an operator has removed by hand is not added again. A user's
- * record is the id of the key. Releases up to 0.5 wrote this word instead, and ignored later edits.
+ * record is the id of the key. Releases up to 0.4 wrote this word instead, and ignored later edits.
  */
 #define ADDED "added"
 
 enum { API_PORT = 7440 };
 
-static enum exit_code list_ask(const struct site *site, Tccp__AdminRequest *request,
-                               Tccp__AdminResponse **ret_response)
+static struct phrase members_addresses(const struct site *site)
 {
-    static const struct option_spec specs[] = {
-        {.name = "addr"}, {.name = "perimeter"}, {.name = "identity"}, {.name = "wait"}};
     struct phrase addresses = {""};
-    struct cli cli = *site->cli;
 
     for (size_t i = 0; i < site->file.section_count; i++) {
         if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
@@ -37,6 +35,17 @@ static enum exit_code list_ask(const struct site *site, Tccp__AdminRequest *requ
                           site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
         }
     }
+    return addresses;
+}
+
+static enum exit_code list_ask(const struct site *site, Tccp__AdminRequest *request,
+                               Tccp__AdminResponse **ret_response)
+{
+    static const struct option_spec specs[] = {
+        {.name = "addr"}, {.name = "perimeter"}, {.name = "identity"}, {.name = "wait"}};
+    const struct phrase addresses = members_addresses(site);
+    struct cli cli = *site->cli;
+
     cli.options[0] = (struct given_option){&specs[0], addresses.text};
     cli.options[1] = (struct given_option){&specs[1], site->perimeter};
     cli.options[2] = (struct given_option){&specs[2], site->identity};
@@ -209,17 +218,39 @@ static enum exit_code user_apply(struct site *site, const Tccp__UsersReply *user
     return record_store(site, "user", name.text, hex_digest(&id).text);
 }
 
+static bool is_customer(const struct site *site, const char *name)
+{
+    for (size_t i = 0; i < config_list_size(site->file.keys, "customers"); i++) {
+        if (strcmp(site_user_name(config_list_item(site->file.keys, "customers", i)).text, name) ==
+            0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whoever gets the name of a former customer by hand must not be removed as that customer. */
+static void former_customers_forget(const struct site *site, const Tccp__UsersReply *users)
+{
+    glob_t found = {0};
+
+    (void)glob("state/user-*", 0, NULL, &found);
+    for (size_t i = 0; !site->plan && i < found.gl_pathc; i++) {
+        const char *name = found.gl_pathv[i] + strlen("state/user-");
+
+        if (!strchr(name, '.') && !user_find(users, name) && !is_customer(site, name) &&
+            strcmp(name, site_user_name(SITE_BACKUP_KEY).text) != 0) {
+            (void)unlink(found.gl_pathv[i]);
+        }
+    }
+    globfree(&found);
+}
+
 static enum exit_code customer_retire(struct site *site, const Tccp__UserStatus *user)
 {
     const struct phrase record = site_recall(record_of("user", user->name).text);
 
-    for (size_t i = 0; i < config_list_size(site->file.keys, "customers"); i++) {
-        if (strcmp(site_user_name(config_list_item(site->file.keys, "customers", i)).text,
-                   user->name) == 0) {
-            return EXIT_DONE;
-        }
-    }
-    if (!*record.text || strcmp(user->role, "customer") != 0) {
+    if (!*record.text || is_customer(site, user->name) || strcmp(user->role, "customer") != 0) {
         return EXIT_DONE;
     }
     if (strcmp(record.text, ADDED) == 0) {
@@ -251,6 +282,7 @@ enum exit_code site_users_apply(struct site *site)
     }
     CLI_TRY(networks_apply(site));
     CLI_TRY(list_ask(site, ADMIN_EMPTY(users_list), &response));
+    former_customers_forget(site, response->users);
     for (size_t i = 0; i < response->users->n_users; i++) {
         CLI_TRY(customer_retire(site, response->users->users[i]));
     }
@@ -305,7 +337,6 @@ static void variable_write(struct writer *text, const char *name, const char *va
 enum exit_code site_users_write_environment(const struct site *site)
 {
     OWN(writer) struct writer text = writer_new(CONFIG_FILE_SIZE_MAX);
-    OWN(writer) struct writer addresses = writer_new(CONFIG_FILE_SIZE_MAX);
     char hosts[PATH_MAX], identity[PATH_MAX];
 
     if (site->plan) {
@@ -317,16 +348,8 @@ enum exit_code site_users_write_environment(const struct site *site)
         setenv("TCCP_HOSTS", hosts, 1) != 0) {
         return report_errno(site->cli, "write", "operator.env");
     }
-    for (size_t i = 0; i < site->file.section_count; i++) {
-        if (site->file.sections[i].kind == SITE_SECTION_MEMBER) {
-            writer_format(&addresses, "%s%s", addresses.size > 0 ? "," : "",
-                          site_host_address(&site->file, &site->file.sections[i], API_PORT).text);
-        }
-    }
-    writer_u8(&addresses, '\0');
-    CLI_TRY(cli_check(site->cli, "write operator.env", addresses.status));
     variable_write(&text, "TCCP_PERIMETER", site->perimeter);
-    variable_write(&text, "TCCP_ADDR", (const char *)addresses.data);
+    variable_write(&text, "TCCP_ADDR", members_addresses(site).text);
     variable_write(&text, "TCCP_IDENTITY", identity);
     variable_write(&text, "TCCP_HOSTS", hosts);
     CLI_TRY(cli_check(site->cli, "write operator.env", text.status));

@@ -34,6 +34,7 @@ enum status approval_parse(struct view bytes, Tccp__Approval **ret_approval)
         return STATUS_UNSUPPORTED;
     }
     if (!approval || approval->format < APPROVAL_FORMAT ||
+        (approval->format == APPROVAL_FORMAT_RECOVERY) != (approval->recovery.len > 0) ||
         (approval->proposes_strict && approval->proposes_lapse) ||
         (approval->manifest.len > 0) + (approval->request.len > 0) + (approval->recovery.len > 0) !=
             1 ||

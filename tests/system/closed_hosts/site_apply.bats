@@ -157,6 +157,10 @@ clock_follow() {
     grep 'carol was removed by hand' failure
     refute has_row user carol true
     sed -i '/^customers/d; /^\[network lan/,$d' site.conf
+    site_apply
+    operator user add carol --role customer --public-key carol.key.pub
+    site_apply
+    has_row user carol true
 }
 
 @test "the site fetches backups with an auditor's key, and site recover restores a wiped member from one" {
@@ -366,6 +370,9 @@ clock_follow() {
     only_with_all
     another_site 3
     site_found tc1 tc2 tc3
+    operator perimeter show state/bundle.tccp --text >next
+    tccpctl perimeter edit next
+    tccpctl ete sign next --previous state/bundle.tccp --key key-3.pem --yes
     clock_follow tc1 tc2
     process_end tc3
     echo $((31 * 86400)) >"$perimeter/clock"
@@ -376,6 +383,8 @@ clock_follow() {
     grep -F 'tccpctl site recover site.conf tc2`' failure
     run -1 tccpctl site recover site.conf tc1 --backup state/bundle.tccp
     [[ $output == *'tc2 still runs with the seed'* ]]
+    run -2 tccpctl site recover site.conf tc2
+    refuses 'not the last one that this key has signed' approve 3
     recover tc2
     member_start tc1
     member_start tc3
