@@ -1,5 +1,6 @@
 /* `tccpctl site apply`: takes a site as far as it can, and says what it then waits for. */
 #include "cli/common/output.h"
+#include "cli/node/node.h"
 #include "cli/perimeter/challenge.h"
 #include "cli/site/site_approval.h"
 #include "cli/site/site_backups.h"
@@ -322,6 +323,12 @@ static enum exit_code hosts_update(struct site_pass *pass)
     if (pass->site->cli->assume_yes) {
         site_step_add(&step, "--yes");
     }
+    if (option_is_set(pass->site->cli, "shutdown-at")) {
+        site_step_add(&step, "--shutdown-at %s", option_value(pass->site->cli, "shutdown-at"));
+    }
+    if (option_is_set(pass->site->cli, "grace")) {
+        site_step_add(&step, "--grace %s", option_value(pass->site->cli, "grace"));
+    }
     CLI_TRY(site_run_step(pass->site, &step, "state/updated", true));
     CLI_TRY(file_load(&pass->site->cli->client, "state/updated", APPROVAL_SIZE_MAX, &results));
     CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
@@ -354,7 +361,8 @@ static enum exit_code blocked_await(struct site_pass *pass)
     return site_wait(
         pass->site, "vms",
         "VMs that cannot move keep these nodes on an older image, which stays "
-        "allowed: %s. The endorsement ends at %s%s. Ask the VMs' owners to stop them",
+        "allowed: %s. The endorsement ends at %s%s. Have the VMs stopped, or "
+        "announce their shutdown with --shutdown-at and wait for that time",
         names.text, time_show(pass->bundle->endorsement.not_after_s).text,
         renewal_needs_update(pass) ? ", and strict mode renews it only after this update" : "");
 }
@@ -678,6 +686,7 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     struct view challenge;
 
     CLI_TRY(challenge_option(cli, buffer, &challenge));
+    CLI_TRY(node_shutdown_options_check(cli));
     if (passphrase && *passphrase != '/' && realpath(passphrase, passphrase_path)) {
         passphrase = passphrase_path;
     }
@@ -738,6 +747,7 @@ OPTIONS(apply_options) = {
     {"dry-run", 0, NULL, "check the file, and only list what would change"},
     {"challenge", 0, "HEX", "at the end, renew the endorsement with this challenge"},
     {"accept", 0, "CONSEQUENCE", "as for `perimeter apply`; repeatable"},
+    SHUTDOWN_OPTIONS,
     {"no-passphrase", 0, NULL, "do not encrypt the operator's key, if it has to be created"},
     OPTIONS_END,
 };

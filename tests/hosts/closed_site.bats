@@ -16,6 +16,10 @@ commands_under() {
         is_wanted && /^ *tccpctl / { count++ } END { print count }' "$page"
 }
 
+web_is() {
+    carol vm get web -o json | jq -e "$1"
+}
+
 # has_key NAME VARIABLE PATTERN
 has_key() {
     virt-fw-vars --input "$perimeter/$1.vars" --print --verbose 2>&1 | sed -n "/^name=$2 /,/^\$/p" | grep -- "$3"
@@ -125,22 +129,37 @@ has_key() {
     [ ! -e key-3.pem.ledger ]
 }
 
-@test "a month's update withdraws the old images and renews the endorsement, in seven commands" {
+@test "a month's seven commands renew the endorsement, although a running VM keeps its node on the old image" {
+    vm_start web
+    guest_has_its_disk web
     before=$(tccpctl perimeter show -o json | jq -r .endorsement.not_after)
     echo "challenge=$(tccpctl ete challenge -o name)" >>"$perimeter/settings"
     apply_begin 'Every month'
     for _ in allow withdraw endorse; do
         holders_sign "Sign the month's approvals"
     done
+    apply_end 1
+    grep 'older image, which stays allowed: n1' "$run/guide.log"
+    [ "$(closed_status tc1 .version) $(closed_status n1 .version)" = '2 1' ]
+    [ "$(tccpctl perimeter show -o json | jq -r .strict)" = yes ]
+    [[ $(tccpctl perimeter show -o json | jq -r .endorsement.not_after) > "$before" ]]
+    [ $(($(commands_under 'Every month') + 3 * $(commands_under "Sign the month's approvals"))) -le 7 ]
+    closed_eventually web_is '.state == "running"'
+}
+
+@test "after an announced shutdown, the update is finished, the old image is withdrawn, and the VM runs again" {
+    run -2 tccpctl site apply site.conf --shutdown-at 20s --grace 30s --yes
+    [[ $output == *'web (its shutdown is announced'* ]]
+    closed_eventually web_is '.shutdown == "due"'
+    apply_begin 'Every month'
+    holders_sign "Sign the month's approvals"
     apply_end
     for name in tc1 n1; do
         [ "$(closed_status $name '"\(.version) \(.slot)"')" = '2 1' ]
     done
     [ "$(tccpctl perimeter show -o json | jq -r .strict)" = yes ]
     [ "$(tccpctl perimeter show --text | grep -c 'reference ')" = 1 ]
-    [[ $(tccpctl perimeter show -o json | jq -r .endorsement.not_after) > "$before" ]]
-    [ $(($(commands_under 'Every month') + 3 * $(commands_under "Sign the month's approvals"))) -le 7 ]
-    vm_start web
+    closed_eventually web_is '.state == "running" and .shutdown == null'
     guest_has_its_disk web
     vm_stop web
 }

@@ -93,8 +93,9 @@ holders_sign() {
     closed_guide "$1" site.md
 }
 
+# apply_end [1]: with the argument, the command has to end with something left to do.
 apply_end() {
     wait_until "$closed_patience_s" [ -e applied ]
     tail -n 20 "$run/guide.log"
-    [ "$(<applied)" = 0 ]
+    [ "$(<applied)" = "${1:-0}" ]
 }

@@ -90,3 +90,39 @@ reference_count() {
     eventually 60 n1 tc1 -- web_is '.state == "running" and .shutdown == null'
     as_owner vm proof get web --needs-strict --wait
 }
+
+@test "after a succession, a blocked update asks for no renewal that the key holders would refuse" {
+    cp -p key-?.pem* ete/
+    tccpctl ete succeed --remove ete/key-3.pem.pub --key ete/key-1.pem --yes
+    tccpctl ete succeed --key ete/key-2.pem --yes
+    rm ete/key-*
+    cp ete/succession-1.signed .
+    operator perimeter show --text >manifest
+    tccpctl perimeter edit manifest
+    challenge=$(tccpctl ete challenge -o name)
+    operator cluster request --addr relay:tc1 --challenge "$challenge" --out request --wait
+    for key in 1 2; do
+        tccpctl ete sign manifest --previous state/bundle.tccp --key key-$key.pem --yes
+    done
+    for key in 1 2; do
+        tccpctl ete endorse request --manifest manifest.signed --challenge "$challenge" --key key-$key.pem --yes
+    done
+    operator perimeter apply manifest.signed --endorsement request.endorsement --succession succession-1.signed \
+        --yes --wait
+    sed -i "s/\"--nts-ca/\"--succession=$(tccpctl ete show ete -o json | jq -r .succession_pin)\", &/" site.conf
+    site_set version '"3"'
+    challenge=$(tccpctl ete challenge -o name)
+    for _ in allow withdraw; do
+        round --challenge "$challenge"
+    done
+    waits_for vms --challenge "$challenge"
+    grep 'strict mode renews it only after this update' outcome
+    [ ! -e approval ]
+
+    as_owner vm stop web --force --yes --wait
+    for _ in withdraw endorse; do
+        round --challenge "$challenge"
+    done
+    waits_for null --challenge "$challenge"
+    is_strict yes
+}
