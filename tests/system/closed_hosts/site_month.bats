@@ -77,7 +77,7 @@ reference_count() {
 }
 
 @test "after an announced shutdown, a later run finishes the update, and the VM runs again" {
-    waits_for vms --shutdown-at 30s --grace 1s
+    waits_for vms --shutdown-at 15s --grace 1s
     grep 'web (its shutdown is announced for' failure
     # Nobody is at work on the node, so the time alone stops nothing.
     eventually 60 tc1 -- web_is '.shutdown == "due"'
