@@ -1,7 +1,7 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
 nodist_lib_protocol_libprotocol_a_SOURCES = lib/protocol/cloudinit/token_script.c lib/protocol/cloudinit/keys_script.c \
-	lib/protocol/cloudinit/clock_script.c
+	lib/protocol/cloudinit/clock_script.c lib/protocol/cloudinit/sync_script.c
 CLEANFILES += $(nodist_lib_protocol_libprotocol_a_SOURCES)
 
 # The string has the name of the file that it is written to.
@@ -12,6 +12,8 @@ lib/protocol/cloudinit/token_script.c: lib/protocol/cloudinit/tccp-token
 lib/protocol/cloudinit/keys_script.c: lib/protocol/cloudinit/update-ssh-keys
 	$(script_to_string)
 lib/protocol/cloudinit/clock_script.c: lib/protocol/cloudinit/tccp-clock
+	$(script_to_string)
+lib/protocol/cloudinit/sync_script.c: lib/protocol/cloudinit/sync-setup
 	$(script_to_string)
 
 lib_protocol_libprotocol_a_SOURCES = \

@@ -16,8 +16,8 @@ enum {
     FALLBACK_METRIC_FIRST = 30000, /* likewise; above what network managers give their routes */
 };
 
-/* The build makes these from the files tccp-clock, tccp-token and update-ssh-keys. */
-extern const char clock_script[], token_script[], keys_script[];
+/* The build makes these from the files sync-setup, tccp-clock, tccp-token and update-ssh-keys. */
+extern const char sync_script[], clock_script[], token_script[], keys_script[];
 
 /* The file that is being written, in its place on the volume. */
 struct file {
@@ -313,6 +313,7 @@ static void add_key_list(struct file *file, const char *function, struct view ke
     add_format(file, "    END\n    }\n");
 }
 
+/* The script ends here, where the list is recorded as applied, because formats differ in that. */
 static void add_key_updater(struct file *file, const struct boot_volume_content *content)
 {
     add_format(file,
@@ -322,6 +323,12 @@ static void add_key_updater(struct file *file, const struct boot_volume_content 
     add_key_list(file, "launch_keys", content->launch_keys);
     add_key_list(file, "keys", content->data.ssh_keys);
     add_lines(file, "    ", view_string(keys_script), "\n");
+    /* A first boot that is repeated may have installed keys that the owner has removed since. */
+    if (guest_format_has(content->version, FEATURE_SYNCED_SETUP)) {
+        add_format(file, "    remove_keys\n    sync\n");
+    }
+    add_format(file, "    keys >\"$applied.new\"\n    sync \"$applied.new\"\n"
+                     "    mv \"$applied.new\" \"$applied\"\n");
 }
 
 /* The script is a part of its own, because a `bootcmd` in the user data would replace ours. */
@@ -342,6 +349,10 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
     TRY(ssh_host_key_private(content->key, &content->vm, &private_key));
     if (is_archive) {
         add_format(file, "#cloud-config-archive\n");
+        if (guest_format_has(content->version, FEATURE_SYNCED_SETUP)) {
+            add_format(file, "- type: text/cloud-boothook\n  content: |\n    #!/bin/sh\n");
+            add_lines(file, "    ", view_string(sync_script), "\n");
+        }
         if (updates_keys) {
             add_key_updater(file, content);
         }

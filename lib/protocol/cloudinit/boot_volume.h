@@ -9,7 +9,7 @@
  *     tccp-token      only for a VM with a token port: the script, which vendor-data installs
  *     user-data       the owner's bytes, as they are
  *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs; after a
- *                     change, the script update-ssh-keys
+ *                     change, the script update-ssh-keys; from version 5 on, sync-setup
  */
 #ifndef TCCP_PROTOCOL_BOOT_VOLUME_H
 #define TCCP_PROTOCOL_BOOT_VOLUME_H

@@ -40,6 +40,7 @@ enum guest_feature {
     FEATURE_TOKEN_ISSUER = GUEST_VERSION_INTEGRITY, /* nodes can parse a policy that names one */
     /* Its launch came at a command level at which closed members record suspected rollbacks. */
     FEATURE_ROLLBACK_RECORD = GUEST_VERSION_INTEGRITY,
+    FEATURE_SYNCED_SETUP = GUEST_VERSION_FIFTH, /* cloud-init's setup survives a reset */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -39,7 +39,7 @@ as() {
 
     mapfile -t addresses < <(perimeter_addresses)
     perimeter_tool vm ssh "${addresses[@]}" --perimeter "$(cat id)" --identity carol.key --timeout 900s -F none -i "$1" \
-        debian@web -- -o BatchMode=yes -o IdentityAgent=none -o IdentitiesOnly=yes -o KexAlgorithms=curve25519-sha256 \
+        "debian@${vm:-web}" -- -o BatchMode=yes -o IdentityAgent=none -o IdentitiesOnly=yes -o KexAlgorithms=curve25519-sha256 \
         "$2" </dev/null
 }
 
@@ -62,6 +62,30 @@ change() {
 has_keys() {
     run -0 --separate-stderr as stays 'cat .ssh/authorized_keys'
     [ "$(awk 'NF { print $(NF - 1) }' <<<"$output" | cut -d"'" -f1 | sort | xargs)" = "$*" ]
+}
+
+# The first reset comes right after cloud-init's modules, and its command does what the loss of unflushed data would do.
+# The second one is real, and comes as soon as a login works.
+@test "resets during and right after the first boot cost neither the host key, nor the login, nor sudo" {
+    local vm=early boot
+
+    cat >user-data <<'END'
+#cloud-config
+cloud_init_modules: [set_hostname, users-groups, ssh, bootcmd]
+bootcmd:
+- |
+  [ ! -e /was-reset ] || exit 0
+  truncate -c -s 0 /etc/ssh/ssh_host_* /home/debian/.ssh/authorized_keys /etc/sudoers.d/90-*
+  touch /was-reset && sync && reboot -ff
+END
+    customer vm launch debian --name $vm --network lan --user-data user-data --ssh-key stays.pub --wait
+    eventually 600 n1 n2 -- as stays true
+    boot=$(as stays 'test -e /was-reset && cat /proc/sys/kernel/random/boot_id')
+    customer vm reboot $vm --force --yes --wait
+    eventually 600 n1 n2 -- as stays "! grep $boot /proc/sys/kernel/random/boot_id"
+    as stays 'sudo test ! -L /var/lib/cloud/data/tccp-unsynced && [ "$(hostname)" = early ]'
+    vm_halt $vm
+    customer vm delete $vm --yes
 }
 
 @test "keys that were deleted inside the guest do not return with a new network" {

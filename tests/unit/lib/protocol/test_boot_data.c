@@ -1,6 +1,7 @@
 /* Boot data, the keys of SSH in it, and the volume that is made of it, read back by libarchive. */
 #include "tests/support/base/test.h"
 
+#include "lib/base/text.h"
 #include "lib/protocol/cloudinit/boot_volume.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
 #include "lib/protocol/types/guest_platform.h"
@@ -171,6 +172,22 @@ TEST(only_format_4_gets_the_clock_script)
     assert_non_null(strstr(file_of(&content, "joliet", "vendor-data"), "tccp-clock"));
     content.version--;
     assert_null(strstr(file_of(&content, "joliet", "vendor-data"), "tccp-clock"));
+}
+
+TEST(the_volume_of_format_4_keeps_its_bytes)
+{
+    static uint8_t volume[BOOT_VOLUME_SIZE];
+    const struct boot_volume_content content = {.key = VIEW_OF_ARRAY(vm_key),
+                                                .data.host_name = view_string("web"),
+                                                .version = GUEST_VERSION_INTEGRITY,
+                                                .has_token_port = true,
+                                                .is_changed = true};
+    struct digest digest;
+
+    assert_ok(boot_volume_make(&content, volume));
+    digest = sha256(VIEW_OF_ARRAY(volume));
+    assert_string_equal(hex_digest(&digest).text,
+                        "2416ce17ff20ac37d35fa248eb90f0d0a6ffb6b312de2d452201910ab0a5bd41");
 }
 
 TEST(the_largest_boot_data_fits_the_volume)
