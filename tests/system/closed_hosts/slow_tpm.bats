@@ -194,7 +194,8 @@ registers_with_one_slow_key() {
 # check PROGRAM CONFIGURATION: prints the severity and code of each finding about the TPM. The service's user is root,
 # and the daemons of other tests are hidden, because a check leaves the TPM of a running daemon alone.
 check() {
-    { grep -v ^tccp: /etc/passwd && echo 'tccp:x:0:0::/:/bin/false'; } >passwd
+    grep -v ^tccp: /etc/passwd >passwd
+    echo 'tccp:x:0:0::/:/bin/false' >>passwd
     # shellcheck disable=SC2016  # for the inner shell
     unshare --pid --fork --mount-proc sh -c 'mount --bind passwd /etc/passwd && exec "$@"' sh \
         "$programs/$1" --check --config="$perimeter/$2" >findings || true
