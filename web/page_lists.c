@@ -342,8 +342,7 @@ enum tone page_vm_tone(const Tccp__VmStatus *vm)
     if (vm->panicked_at_s || health_tone(vm) == TONE_BAD) {
         return TONE_BAD;
     }
-    if (*vm->network_problem || *vm->boot_condition || *vm->run_condition ||
-        wire_detail_is_unconfirmed(vm)) {
+    if (*vm->network_problem || *vm->boot_condition || wire_run_is_in_doubt(vm)) {
         return worse(tone, TONE_WARN);
     }
     return tone;

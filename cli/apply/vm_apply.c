@@ -213,8 +213,7 @@ static void item_finish(const struct cli *cli, struct apply_job *job, struct app
         (void)report(cli, EXIT_UNTRUSTED, vm_hint_to_run(vm, vm->name).text,
                      "%s stays %s, because its policy holds it%s%s", vm->name, vm->state,
                      *vm->detail ? ": " : "", vm->detail);
-    } else if (vm && *vm->detail &&
-               (wire_detail_is_unconfirmed(vm) || vm_is_in(vm, WIRE_VM_PAUSED))) {
+    } else if (vm && *vm->detail && (wire_run_is_in_doubt(vm) || vm_is_in(vm, WIRE_VM_PAUSED))) {
         client_alert(&cli->client, "vm-unconfirmed", "%s: %s", vm->name, vm->detail);
     }
 }

@@ -170,7 +170,7 @@ static enum exit_code start_show(const struct cli *cli, const struct vm_result *
         start_tell(cli, result->vm);
         return EXIT_DONE;
     }
-    return wire_detail_is_unconfirmed(result->vm)
+    return wire_run_is_in_doubt(result->vm)
                ? unconfirmed_show(cli, result->vm)
                : unchanged_show(cli, "%s has already been started", result->vm->name);
 }

@@ -286,7 +286,7 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
     }
     /* All other remarks come from the node, and are out of date if that is silent. A hang
      * matters more than any of them. */
-    if (*vm->run_condition || wire_detail_is_unconfirmed(vm)) {
+    if (wire_run_is_in_doubt(vm)) {
         value_set(object, "detail",
                   value_format("%s%s", vm->stop_pending ? "is being stopped; " : "", vm->detail));
     } else if (migration_progress_of(vm) && !*vm->detail) {

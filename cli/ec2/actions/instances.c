@@ -270,7 +270,7 @@ static void statuses_write(struct ec2_listing *listing, const Tccp__VmStatus *ru
         const bool is_paused = vm_is_in(running_vm, WIRE_VM_PAUSED);
 
         system = is_paused || *running_vm->network_problem || *running_vm->disk_problem ||
-                         *running_vm->run_condition || wire_detail_is_unconfirmed(running_vm)
+                         wire_run_is_in_doubt(running_vm)
                      ? "impaired"
                      : "ok";
         guest = is_paused || *running_vm->boot_condition || running_vm->panicked_at_s != 0 ||

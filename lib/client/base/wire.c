@@ -32,6 +32,11 @@ bool wire_detail_is_unconfirmed(const Tccp__VmStatus *vm)
     return strcmp(vm->cause, "unconfirmed") == 0;
 }
 
+bool wire_run_is_in_doubt(const Tccp__VmStatus *vm)
+{
+    return *vm->run_condition || wire_detail_is_unconfirmed(vm);
+}
+
 enum wire_disk_condition wire_disk_condition_of(const char *name)
 {
     static const char *const names[] = {

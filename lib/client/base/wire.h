@@ -35,6 +35,8 @@ enum wire_vm_state wire_vm_state_of(const char *name);
 bool wire_detail_is_quarantine(const Tccp__VmStatus *vm);
 /* Whether it says that a running VM's node is silent or no longer trusted. */
 bool wire_detail_is_unconfirmed(const Tccp__VmStatus *vm);
+/* The VM is listed as running, but it is unconfirmed or hangs. Its detail says which. */
+bool wire_run_is_in_doubt(const Tccp__VmStatus *vm);
 
 /* VmStatus.suspension. */
 enum wire_suspension {

@@ -157,6 +157,7 @@ signal.pause()' "$1"
     eventually 60 n1 -- web_is unresponsive QEMU
     customer vm list | grep '^web  *unresponsive '
     customer vm get web | grep '^NEXT .*vm stop --force'
+    customer vm start web --if-needed 2>&1 | grep 'stopped answering'
     has_problem vms-unresponsive
     process_end hang
     eventually 20 n1 -- web_has '.run_condition == null'
@@ -195,8 +196,8 @@ signal.pause()' "$1"
     [ "$(perimeter_qemus n1)" = "$qemu" ]
 }
 
-@test "a node that is no longer trusted pauses that VM at once" {
-    perimeter_ctl node revoke n1 --yes
+@test "a quarantine of its node pauses that VM at once" {
+    perimeter_extend n1 7
     eventually 20 n1 -- is_frozen n1
     vm_is web paused
 }
