@@ -226,6 +226,7 @@ doctor_says() {
     process_signal n2 -HUP
     eventually 60 n2 -- perimeter_logged n2 "does not accept the node's ceph-user and key"
     { printf '\2\0\0\0\0\0\0\0\0\0\40\0'; head -c 32 /dev/urandom; } | base64 >ceph/tccp.key
+    process_signal n2 -HUP
     eventually 60 n2 -- perimeter_logged n2 'Its key has the type aes256k'
     doctor_says 'key_type aes'
     ceph_tool ceph auth get client.tccp 2>/dev/null | sed 's/$/\r/' >ceph/tccp.key
