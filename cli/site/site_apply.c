@@ -675,6 +675,19 @@ static enum exit_code survivor_check(const struct site *site)
     return EXIT_DONE;
 }
 
+/* A step outlives a run that is killed. It inherits this lock, so that it is never run twice at
+ * once. */
+static enum exit_code steps_lock(const struct cli *cli, int *ret_lock)
+{
+    *ret_lock = open("state/steps.lock", O_RDONLY | O_CREAT, 0600);
+    if (*ret_lock >= 0 && flock(*ret_lock, LOCK_EX | LOCK_NB) != 0) {
+        note(cli, "Waiting for a command that an interrupted run has started.");
+    }
+    return *ret_lock >= 0 && flock(*ret_lock, LOCK_EX) == 0
+               ? EXIT_DONE
+               : report_errno(cli, "lock", "state/steps.lock");
+}
+
 static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
 {
     struct cli *cli = site->cli;
@@ -682,7 +695,7 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     char passphrase_path[PATH_MAX];
     uint8_t buffer[ENDORSEMENT_CHALLENGE_SIZE];
     OWN(bundle) struct bundle *bundle = NULL;
-    OWN(fd) int lock = -1;
+    OWN(fd) int lock = -1, inherited_lock = -1;
     struct view challenge;
 
     CLI_TRY(challenge_option(cli, buffer, &challenge));
@@ -713,6 +726,7 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
         return plan_show(site, hosts);
     }
     CLI_TRY(site_strict_check_image(site));
+    CLI_TRY(steps_lock(cli, &inherited_lock));
     CLI_TRY(passes_run(site, hosts));
     if (site->has_applied_users && !site->is_down &&
         (!site->waits_for || strcmp(site->waits_for, "key-holders") != 0)) {

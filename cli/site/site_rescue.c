@@ -33,7 +33,7 @@ enum { STATUS_TIMEOUT_S = 20, LEADER_POLL_COUNT = 30 };
 struct diagnosis {
     const struct site_host *with_seed; /* If possible, this is not the one that is to continue. */
     size_t hopeful_count;              /* These have the seed, or are still starting. */
-    bool has_leader, lacks_manifest;
+    bool has_leader, has_expired, lacks_manifest;
     uint64_t era;
 };
 
@@ -63,7 +63,9 @@ static void member_ask(const struct site *site, const struct site_host *host,
     if (!found->with_seed || !site->survivor || strcmp(host->section->name, site->survivor) != 0) {
         found->with_seed = host;
     }
-    if (*status->leader && status->own && status->own->endorsement_not_after_s > now_s()) {
+    if (status->own && status->own->endorsement_not_after_s <= now_s()) {
+        found->has_expired = true;
+    } else if (*status->leader) {
         found->has_leader = true;
         found->era = status->era;
         found->lacks_manifest = status->manifest_version < status->manifest_version_min;
@@ -420,11 +422,13 @@ enum exit_code site_rescue(struct site_pass *pass)
     }
     found = diagnose(pass);
     /* An election may be under way, or the members may just have got their endorsement. */
-    for (unsigned i = 0; !found.has_leader && pass->bundle->endorsed && !site->survivor &&
-                         found.hopeful_count >= majority && i < LEADER_POLL_COUNT;
+    for (unsigned i = 0; i < LEADER_POLL_COUNT && !found.has_leader && pass->bundle->endorsed;
          i++) {
+        if (!found.has_expired && (site->survivor || found.hopeful_count < majority)) {
+            break;
+        }
         if (i == 0) {
-            note(site->cli, "Waiting for the members to elect a leader.");
+            note(site->cli, "Waiting for the members to read their bundle and elect a leader.");
         }
         (void)sleep(2);
         found = diagnose(pass);
