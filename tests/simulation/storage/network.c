@@ -147,9 +147,15 @@ static enum status link_send(UNUSED void *argument, uint64_t registration,
     return STATUS_OK;
 }
 
+/* The simulated nodes do not report their free space. */
+static struct storage_space link_space(UNUSED void *argument, UNUSED uint64_t registration_id)
+{
+    return (struct storage_space){0};
+}
+
 struct node_link network_link(void)
 {
-    return (struct node_link){link_reaches, link_queued_size, link_send, NULL};
+    return (struct node_link){link_reaches, link_queued_size, link_send, link_space, NULL};
 }
 
 /* --- moves of disks --- */
