@@ -7,12 +7,8 @@ static enum on_quarantine quarantine_default(const struct launch_policy *policy)
 
 bool fence_defaults_match(const struct launch_policy *policy)
 {
-    /* Without may_migrate, a disk is local, so five minutes were not a default of this kind. */
-    const bool is_default_time =
-        policy->after_ms == POLICY_AFTER_MS_LOCAL ||
-        (policy->after_ms == POLICY_AFTER_MS_DEFAULT && policy->may_migrate);
-
-    return is_default_time && policy->on_quarantine == quarantine_default(policy);
+    return policy->after_ms == POLICY_AFTER_MS_LOCAL &&
+           policy->on_quarantine == quarantine_default(policy);
 }
 
 void fence_defaults_choose(struct launch_policy *policy, struct fence_gaps gaps,

@@ -21,7 +21,8 @@ struct fence_gaps {
     bool after, on_quarantine;
 };
 
-/* Whether a VM's policy has just what a launch chooses by default, so that a copy chooses again. */
+/* Whether a VM has the defaults for a local disk, so that a copy chooses again. Five minutes do not
+ * count, because an owner may have asked for them, and a copy must not get a longer time. */
 bool fence_defaults_match(const struct launch_policy *policy);
 
 /* Fills the gaps in the policy of a new VM. */

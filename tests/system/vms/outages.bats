@@ -115,7 +115,7 @@ web_makes_progress() {
     has_fence twin 5m fence
     joined vm stop twin --force
     joined vm copy twin back --node n1
-    has_fence back 1d pause
+    has_fence back 5m fence
     joined vm rekey db --yes
     has_fence db 1d pause
     launch slow --node n2 --after 1d
