@@ -261,7 +261,7 @@ static size_t count_of(const struct drain *drain, enum drain_state state)
 static struct phrase reason_of(const struct drain_vm *vm)
 {
     if (vm->state == DRAIN_STOPS) {
-        return phrase_of("it is being shut down");
+        return phrase_of("its shutdown is due");
     }
     if (vm->state != DRAIN_LEFT || vm->shutdown_at_s == 0) {
         return phrase_of("%s", vm->reason);
@@ -442,9 +442,10 @@ static enum exit_code drain_run(struct drain *drain)
         tell(drain, is_first);
         CLI_TRY(move_some(drain));
         CLI_TRY(announce_some(drain, &has_asked));
+        /* No shutdown begins while another VM is left, so there is then nothing to wait for. */
         if (!has_asked && count_of(drain, DRAIN_WAITS) == 0 && count_of(drain, DRAIN_MOVES) == 0 &&
-            count_of(drain, DRAIN_STOPS) == 0 &&
-            (drain->held == 0 || count_of(drain, DRAIN_LEFT) > 0)) {
+            (count_of(drain, DRAIN_LEFT) > 0 ||
+             (count_of(drain, DRAIN_STOPS) == 0 && drain->held == 0))) {
             return EXIT_DONE;
         }
         uv_sleep(PAUSE_MS);

@@ -108,3 +108,18 @@ web_is() {
     perimeter_ctl node uncordon n1
     web_is '.state == "stopped" and .shutdown == null'
 }
+
+@test "a due shutdown waits while another VM keeps the node busy" {
+    customer vm start web --wait
+    customer vm launch "$perimeter/image" --name blocker --ephemeral --wait
+    run -1 perimeter_ctl node drain n1 --shutdown-at 1s --grace 1s
+    eventually 30 tc1 tc2 tc3 -- web_is '.shutdown == "due"'
+    # The leader checks once a second.
+    sleep 2
+    run -1 perimeter_ctl node drain n1
+    [[ $output == *'web (its shutdown is due)'* ]]
+    web_is '.state == "running" and .shutdown == "due"'
+    customer vm stop blocker --force --yes --wait
+    perimeter_ctl node drain n1
+    web_is '.state == "stopped"'
+}
