@@ -179,7 +179,7 @@ cli_libcli_a_SOURCES = \
 	%D%/policy/policy_store.c %D%/policy/policy_store.h \
 	%D%/policy/policy_try.c \
 	%D%/site/site.c %D%/site/site.h \
-	%D%/site/site_apply.c \
+	%D%/site/site_apply.c %D%/site/site_renewal.c %D%/site/site_renewal.h \
 	%D%/site/site_backups.c %D%/site/site_backups.h %D%/site/site_rescue.c %D%/site/site_rescue.h \
 	%D%/site/site_approval.c %D%/site/site_approval.h \
 	%D%/site/site_file.c %D%/site/site_file.h \

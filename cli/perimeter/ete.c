@@ -287,6 +287,7 @@ OPTIONS(ete_approve_options) = {
     {"backup", 0, "FILE", "test your share with this backup, instead of the approval's"},
     {"allow-behind", 0, NULL, "go on although your last manifest is not in force"},
     {"era", 0, "NUMBER", "as for `ete recover`"},
+    {"lost-endorsement", 0, "FILE", "as for `ete recover`"},
     {"adopt", 0, NULL, "first trust the TPMs and firmware of the manifest in force, once"},
     {"allow-unseen", 0, NULL, "as for `ete sign`"},
     {"unpack", 0, "DIR", "only write the file's parts to DIR, so that you can read them"},

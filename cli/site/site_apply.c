@@ -7,6 +7,7 @@
 #include "cli/site/site_check.h"
 #include "cli/site/site_init.h"
 #include "cli/site/site_manifest.h"
+#include "cli/site/site_renewal.h"
 #include "cli/site/site_rescue.h"
 #include "cli/site/site_rotation.h"
 #include "cli/site/site_users.h"
@@ -28,7 +29,6 @@ enum {
     ENDORSEMENT_RENEWAL_S = 7 * DAY_S,
     ENDORSEMENT_URGENT_S = 2 * DAY_S,
     POLL_S = 5,
-    RESEAL_POLL_COUNT = 24,
 };
 
 static void site_pass_free(struct site_pass *pass)
@@ -195,83 +195,6 @@ static enum exit_code found(struct site_pass *pass)
     return site_pass_changed(pass);
 }
 
-/* A member confirms a withdrawal only once it has sealed its seed for the new manifest. */
-static enum exit_code reseals_await(const struct site_pass *pass)
-{
-    for (size_t i = 0, polls = 0; i < pass->hosts->count; i++) {
-        const struct site_host *host = &pass->hosts->items[i];
-
-        while (host->section->kind == SITE_SECTION_MEMBER && host->is_serving &&
-               host->sealed_manifest < pass->bundle->manifest->version &&
-               polls++ < RESEAL_POLL_COUNT) {
-            (void)sleep(POLL_S);
-            CLI_TRY(site_hosts_survey(pass->site, pass->hosts));
-        }
-    }
-    return EXIT_DONE;
-}
-
-static struct phrase endorsement_end(const struct site_pass *pass)
-{
-    return phrase_of("%" PRIu64, pass->bundle->endorsement.not_after_s);
-}
-
-static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
-{
-    struct site *site = pass->site;
-    const char *backup = site_string(site, "backup");
-    OWN(site_step) struct site_step requests = {0};
-    enum site_occasion occasion;
-
-    CLI_TRY(reseals_await(pass));
-    for (size_t i = 0; i < pass->hosts->count; i++) {
-        const struct site_host *host = &pass->hosts->items[i];
-
-        if (host->section->kind == SITE_SECTION_MEMBER && host->is_serving) {
-            site_step_add(&requests, "state/%s.request", host->section->name);
-            CLI_TRY(site_run(
-                site, "cluster request --addr relay:%s --challenge %s --out %s" SITE_PATIENTLY,
-                host->section->name, challenge, requests.words[requests.count - 1]));
-        }
-    }
-    if (requests.count == 0) {
-        return hosts_await(pass, true);
-    }
-    if (!*backup) {
-        backup = "state/coordinator.backup";
-        CLI_TRY(site_run(site, "cluster backup %s" SITE_PATIENTLY, backup));
-    }
-    CLI_TRY(site_remember(site, "renewing", endorsement_end(pass).text));
-    occasion = requests.count == pass->bundle->manifest->member_count ? SITE_OCCASION_RENEWAL
-                                                                      : SITE_OCCASION_OTHER;
-    if (occasion != SITE_OCCASION_RENEWAL && site_strict_in_force() == STRICT_ON) {
-        client_warn(
-            &site->cli->client, "member-unconfirmed",
-            "not all members work, and key holders will refuse if one has not confirmed the "
-            "last withdrawal; then repair it, and give a new --challenge");
-    }
-    CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, backup, true,
-                                          site_strict_proposal(site, &pass->policy, occasion)));
-    return site_remember(site, "challenge", challenge);
-}
-
-static enum exit_code renew(struct site_pass *pass)
-{
-    const char *challenge = option_value(pass->site->cli, "challenge");
-
-    if (challenge && strcmp(challenge, site_recall("challenge").text) != 0) {
-        CLI_TRY(renewal_ask(pass, challenge));
-    } else if (!pass->pending || pass->pending->request.len == 0) {
-        return EXIT_DONE;
-    }
-    CLI_TRY(site_approval_await(pass->site, pass->threshold));
-    note(pass->site->cli, "Applying the endorsement.");
-    CLI_TRY(
-        site_run(pass->site, "perimeter apply --endorsement " SITE_SIGNED " --yes" SITE_PATIENTLY));
-    site_approval_discard();
-    return site_pass_changed(pass);
-}
-
 /* --- a site that runs --- */
 
 static enum exit_code edits_check(const struct site *site)
@@ -418,7 +341,7 @@ static enum exit_code maintain(struct site_pass *pass)
     const bool is_renewing = pass->pending && pass->pending->request.len > 0;
 
     /* The endorsement has been renewed meanwhile, by hand or by a run that was killed. */
-    if (is_renewing && strcmp(site_recall("renewing").text, endorsement_end(pass).text) != 0) {
+    if (is_renewing && site_renewal_is_outdated(pass)) {
         site_approval_discard();
         return site_pass_changed(pass);
     }
@@ -442,7 +365,7 @@ static enum exit_code maintain(struct site_pass *pass)
         return blocked_await(pass);
     }
     if (!pass->has_changed) {
-        CLI_TRY(renew(pass));
+        CLI_TRY(site_renew(pass));
     }
     return pass->has_changed ? EXIT_DONE : leftovers_await(pass);
 }
@@ -730,7 +653,7 @@ static enum exit_code site_apply(struct site *site, struct site_hosts *hosts)
     CLI_TRY(passes_run(site, hosts));
     if (site->has_applied_users && !site->is_down &&
         (!site->waits_for || strcmp(site->waits_for, "key-holders") != 0)) {
-        CLI_TRY(site_backups_review(site));
+        site_backups_review(site);
     }
     CLI_TRY(site_users_write_context(site));
     return outcome_show(site);
@@ -752,6 +675,7 @@ static enum exit_code site_apply_run(struct cli *cli)
 }
 
 OPTIONS(recover_options) = {
+    {"accept", 0, "CONSEQUENCE", "as for `perimeter apply`; repeatable"},
     {"backup", 0, "FILE", "restore this backup, because no member has survived"},
     {"audit", 0, "FILE", "restore the later decisions in this audit export"},
     {"challenge", 0, "HEX", "renew the endorsement with this challenge, if it has expired too"},

@@ -77,18 +77,21 @@ static enum exit_code fetch(const struct site *site, struct phrase *ret_stem)
                     phrase_of("%" PRIu64, config_number(site->file.keys, "backup-keep-days")).text);
 }
 
-enum exit_code site_backups_review(const struct site *site)
+void site_backups_review(const struct site *site)
 {
     const char *path = argument_at(site->cli, 0), *slash = strrchr(path, '/');
+    struct client_failure failure = {0};
+    struct cli silent = *site->cli;
+    struct site quiet = *site;
     struct phrase stem;
 
     if (!site_has_backups(site)) {
         note(site->cli,
              "Set `backup-directory` in the site file to get hourly backups of the coordinator.");
-        return EXIT_DONE;
+        return;
     }
     if (strtoull(site_recall(FETCHED).text, NULL, 10) + LATE_S > now_s()) {
-        return EXIT_DONE;
+        return;
     }
     client_warn(&site->cli->client, "backup-timer",
                 "no timer fetches the coordinator's backups; in the site's directory, run "
@@ -96,7 +99,11 @@ enum exit_code site_backups_review(const struct site *site)
                 "\"tccp-site-backup@$(systemd-escape --path \"$PWD/%s\").timer\"` and `loginctl "
                 "enable-linger`",
                 slash ? slash + 1 : path);
-    return site_will(site, "fetch a backup of the coordinator") ? fetch(site, &stem) : EXIT_DONE;
+    silent.client.failure = &failure;
+    quiet.cli = &silent;
+    if (site_will(site, "fetch a backup of the coordinator") && fetch(&quiet, &stem) != EXIT_DONE) {
+        client_warn(&site->cli->client, "backup-failed", "%s", failure.text);
+    }
 }
 
 /* It takes no lock, because `site apply` may be waiting for days. */

@@ -16,8 +16,9 @@ static inline bool site_has_backups(const struct site *site)
 
 /* Creates the auditor's key if the site file asks for backups. */
 enum exit_code site_backups_make_key(const struct site *site);
-/* If the timer has fetched no backup lately, fetches one, and says how to start the timer. */
-enum exit_code site_backups_review(const struct site *site);
+/* If the timer has fetched no backup lately, fetches one, and says how to start the timer. A
+ * failure is only a warning. */
+void site_backups_review(const struct site *site);
 /* The full path of the latest file with this suffix, "backup" or "audit". It may be empty. */
 struct phrase site_backups_latest(const struct site *site, const char *suffix);
 

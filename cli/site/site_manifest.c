@@ -72,9 +72,7 @@ static enum exit_code manifest_install(struct site_pass *pass, uint64_t version)
         for (size_t i = 0; i < pass->policy.node_policies.count; i++) {
             site_step_add(&step, "--with %s", pass->policy.node_policies.items[i]);
         }
-        for (size_t i = 0; option_value_at(cli, "accept", i); i++) {
-            site_step_add(&step, "--accept %s", option_value_at(cli, "accept", i));
-        }
+        site_step_add_accepted(&step, cli);
     }
     note(cli, "Applying manifest %" PRIu64 ".", version);
     CLI_TRY(site_run_step(pass->site, &step, NULL, false));

@@ -5,6 +5,7 @@
 #include "cli/site/site_approval.h"
 #include "cli/site/site_backups.h"
 #include "cli/site/site_manifest.h"
+#include "cli/site/site_renewal.h"
 
 #include "lib/base/message.h"
 #include "lib/base/time_text.h"
@@ -17,10 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The saved bundle has an endorsement that the coordinator may not have applied. */
-#define RENEWED "renewed-offline"
 /* The era of an order that the member may have carried out. */
 #define ORDERED "recovery-ordered"
+/* The path of the audit export that belongs to that order. */
+#define AUDIT "recovery-audit"
 /* The boot in which the member has made the pending request. */
 #define ASKED_IN "recovery-asked-in"
 /* The saved bundle has a manifest that the member has not started with. */
@@ -88,41 +89,9 @@ static struct diagnosis diagnose(const struct site_pass *pass)
 
 /* --- an expired endorsement --- */
 
-static enum exit_code renewal_ask(struct site_pass *pass, const char *challenge)
-{
-    struct site *site = pass->site;
-    OWN(site_step) struct site_step requests = {0};
-    struct client_failure failure = {0};
-
-    for (size_t i = 0; i < pass->hosts->count; i++) {
-        const char *name = pass->hosts->items[i].section->name;
-
-        /* One member's request is enough, and an empty member makes none. */
-        if (pass->hosts->items[i].section->kind == SITE_SECTION_MEMBER &&
-            pass->hosts->items[i].answers &&
-            site_try(site,
-                     phrase_of("cluster request --addr relay:%s --challenge %s --out "
-                               "state/%s.request --timeout 2m",
-                               name, challenge, name)
-                         .text,
-                     &failure)) {
-            site_step_add(&requests, "state/%s.request", name);
-        }
-    }
-    if (requests.count == 0) {
-        return site_wait(site, "hosts", "no member has made a request for the endorsement (%s)",
-                         failure.text);
-    }
-    CLI_TRY(site_policy_make(site, pass->hosts, &pass->policy));
-    CLI_TRY(site_approval_ask_endorsement(site, &pass->policy, &requests, NULL, true,
-                                          site_strict_in_force()));
-    return site_remember(site, "challenge", challenge);
-}
-
 static enum exit_code renew(struct site_pass *pass)
 {
     struct site *site = pass->site;
-    const char *challenge = option_value(site->cli, "challenge");
 
     if (pass->bundle->manifest_expired) {
         return report(
@@ -134,20 +103,13 @@ static enum exit_code renew(struct site_pass *pass)
         (void)site_will(site, "have the expired endorsement renewed, which needs --challenge");
         return site_pass_changed(pass);
     }
-    if (challenge && strcmp(challenge, site_recall("challenge").text) != 0) {
-        CLI_TRY(renewal_ask(pass, challenge));
-    } else if (!pass->pending || pass->pending->request.len == 0) {
-        return site_wait(site, "challenge",
-                         "the endorsement has expired at %s; have a key holder run `tccpctl ete "
-                         "challenge`, and give the new result as --challenge",
-                         time_show(pass->bundle->endorsement.not_after_s).text);
-    }
-    CLI_TRY(site_approval_await(site, pass->threshold));
-    note(site->cli, "Giving the members the new endorsement.");
-    CLI_TRY(site_remember(site, RENEWED, "yes"));
-    CLI_TRY(site_approval_bundle(site, false));
-    site_approval_discard();
-    return site_pass_changed(pass);
+    CLI_TRY(site_renew(pass));
+    return pass->has_changed
+               ? EXIT_DONE
+               : site_wait(site, "challenge",
+                           "the endorsement has expired at %s; have a key holder run `tccpctl ete "
+                           "challenge`, and give the new result as --challenge",
+                           time_show(pass->bundle->endorsement.not_after_s).text);
 }
 
 /* --- lost members --- */
@@ -218,9 +180,12 @@ static enum exit_code order_give(struct site_pass *pass, const struct recovery *
     site_step_add(&step, "cluster recover --addr relay:%s --order " SITE_SIGNED " --timeout 5m",
                   draft->member);
     if (*site->audit_path) {
-        site_step_add(&step, "--audit %s", site->audit_path);
+        CLI_TRY(site_remember(site, AUDIT, site->audit_path));
     }
-    exit_code = site_run_step(site, &step, NULL, false);
+    if (*site_recall(AUDIT).text) {
+        site_step_add(&step, "--audit %s", site_recall(AUDIT).text);
+    }
+    exit_code = site_run_step(site, &step, NULL, true);
     if (exit_code != EXIT_DONE) {
         note(site->cli, "Repeat this command. If the order is void, first remove state/pending to "
                         "get a new request.");
@@ -341,12 +306,41 @@ static enum exit_code renewal_finish(const struct site *site)
         !strstr(failure.text, refusal_sentence(REFUSAL_ALREADY_EXISTS))) {
         return report(site->cli, EXIT_FAILED, failure.hint, "%s", failure.text);
     }
-    return site_remember(site, RENEWED, "");
+    return site_remember(site, SITE_RENEWED, "");
+}
+
+static void records_forget(void)
+{
+    (void)unlink("state/" UNREAD);
+    (void)unlink("state/" AUDIT);
+    (void)unlink("state/" ORDERED);
+}
+
+/* This also restores the decisions if the run that gave the order was killed before it could. */
+static enum exit_code audit_import(const struct site *site)
+{
+    const struct phrase stored = site_recall(AUDIT);
+    const char *path = *site->audit_path ? site->audit_path : stored.text;
+    OWN(site_step) struct site_step step = {0};
+    enum exit_code exit_code;
+
+    if (!*path) {
+        return EXIT_DONE;
+    }
+    site_step_add(&step, "audit import %s --output json" SITE_PATIENTLY, path);
+    exit_code = site_run_step(site, &step, "state/lost-decisions.json", true);
+    note(site->cli, "%s",
+         exit_code == EXIT_DONE
+             ? "state/lost-decisions.json lists the decisions that you have to repeat."
+             : "Repeat this command. To go on without that export, leave out --audit, and remove "
+               "state/" AUDIT ".");
+    return exit_code;
 }
 
 static enum exit_code recovery_finish(struct site_pass *pass, const struct diagnosis *found)
 {
     struct site *site = pass->site;
+    OWN(site_step) struct site_step step = {0};
     struct client_failure failure = {0};
 
     CLI_TRY(site_policy_make(site, pass->hosts, &pass->policy));
@@ -354,7 +348,9 @@ static enum exit_code recovery_finish(struct site_pass *pass, const struct diagn
     if (found->lacks_manifest) {
         /* The command finds the statements beside this file. */
         CLI_TRY(part_save(site, true, SITE_KEPT));
-        CLI_TRY(site_run(site, "perimeter apply " SITE_KEPT " --yes" SITE_PATIENTLY));
+        site_step_add(&step, "perimeter apply " SITE_KEPT " --yes" SITE_PATIENTLY);
+        site_step_add_accepted(&step, site->cli);
+        CLI_TRY(site_run_step(site, &step, NULL, false));
     }
     /* A strict site gets its statements back in the next pass. */
     if (site_strict_in_force() == STRICT_OFF && file_exists(SITE_KEPT ".closed") &&
@@ -362,12 +358,10 @@ static enum exit_code recovery_finish(struct site_pass *pass, const struct diagn
                   &failure)) {
         client_warn(&site->cli->client, "site-step", "%s", failure.text);
     }
-    if (*site->audit_path && *site->backup_path) {
-        CLI_TRY(site_run(site, "audit import %s" SITE_PATIENTLY, site->audit_path));
-    }
+    CLI_TRY(audit_import(site));
     note(site->cli,
          "The coordinator is recovered. `tccpctl status` lists what it may have forgotten.");
-    CLI_TRY(site_remember(site, ORDERED, ""));
+    records_forget();
     return site_pass_changed(pass);
 }
 
@@ -381,7 +375,7 @@ static enum exit_code finish(struct site_pass *pass, const struct diagnosis *fou
         site_approval_discard();
         return site_pass_changed(pass);
     }
-    if (*site_recall(RENEWED).text) {
+    if (*site_recall(SITE_RENEWED).text) {
         CLI_TRY(renewal_finish(site));
         return site_pass_changed(pass);
     }
@@ -393,8 +387,7 @@ static enum exit_code finish(struct site_pass *pass, const struct diagnosis *fou
         note(site->cli, "The coordinator has a leader, so nothing is recovered.");
         site->survivor = NULL;
     }
-    (void)unlink("state/" ORDERED);
-    (void)unlink("state/" UNREAD);
+    records_forget();
     return EXIT_DONE;
 }
 
@@ -407,7 +400,7 @@ static bool is_ordinary_day(const struct site_pass *pass)
                       pass->hosts->items[i].is_serving;
     }
     return is_serving && pass->bundle->endorsed && !pass->site->survivor &&
-           !*site_recall(RENEWED).text && !*site_recall(ORDERED).text &&
+           !*site_recall(SITE_RENEWED).text && !*site_recall(ORDERED).text &&
            (!pass->pending || pass->pending->recovery.len == 0);
 }
 

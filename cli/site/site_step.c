@@ -51,6 +51,13 @@ void site_step_add(struct site_step *step, const char *format, ...)
     va_end(arguments);
 }
 
+void site_step_add_accepted(struct site_step *step, const struct cli *cli)
+{
+    for (size_t i = 0; option_value_at(cli, "accept", i); i++) {
+        site_step_add(step, "--accept %s", option_value_at(cli, "accept", i));
+    }
+}
+
 /* Returns the exit status, or -1 with errno. */
 static int process_run(const struct site_step *step, int output, int errors, int passphrase)
 {

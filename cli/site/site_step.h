@@ -20,6 +20,8 @@ DEFINE_OWN_VALUE(site_step, site_step_free)
 /* Appends words. Only the format's own spaces separate them, and it may use only %s. */
 PRINTF_LIKE(2, 3) void site_step_add(struct site_step *step, const char *format, ...);
 void site_step_add_list(struct site_step *step, const char *format, va_list arguments);
+/* Passes each --accept of our own command line on. */
+void site_step_add_accepted(struct site_step *step, const struct cli *cli);
 
 struct step_setup {
     const char *out_path; /* It receives the standard output, which is otherwise discarded. */

@@ -164,6 +164,10 @@ clock_follow() {
 }
 
 @test "the site fetches backups with an auditor's key, and site recover restores a wiped member from one" {
+    site_set backup-directory '"site.conf/backups"'
+    site_apply
+    grep 'warning: .*site.conf/backups' failure
+    is_strict yes
     site_set backup-directory '"backups"'
     site_apply
     grep 'systemctl --user enable --now' failure
@@ -174,14 +178,24 @@ clock_follow() {
     site_apply
     refute grep systemctl failure
 
+    operator network add forgotten
+    operator audit export --out later.audit
+
     operator host wipe tc1 --yes
     eventually 60 tc1 -- operator cluster status --addr relay:tc1
     run -2 site_apply
     backup=$(realpath "$(jq -r .backup fetched)")
     grep -F "site recover site.conf tc1 --backup $backup --audit ${backup%.backup}.audit" failure
-    recover tc1 --backup "$backup" --audit "${backup%.backup}.audit"
+    recover tc1 --backup "$backup" --audit later.audit 2>said
+    grep -E '^ +repeat .* forgotten' said
+    [ ! -e state/manifest-unread ]
+    # This is the state of a run that was killed just after it had given the order.
+    rm state/lost-decisions.json
+    printf 1 >state/recovery-ordered
+    printf %s "$PWD/later.audit" >state/recovery-audit
     waits_for null
     is_strict yes
+    jq -e '.lost_decisions | any(.subject == "forgotten")' state/lost-decisions.json
     [ "$(operator status -o json | jq .era)" = 1 ]
 }
 
@@ -414,4 +428,23 @@ clock_follow() {
     waits_for null
     operator perimeter show --closed statement
     [ "$(operator status -o json | jq -r .leader)" = tc2 ]
+}
+
+@test "a survivor that has missed a manifest gets it, with the consequences that were accepted" {
+    only_with_all
+    another_site 3
+    site_found tc1 tc2 tc3
+    operator audit export --out last.audit --wait
+    process_end tc2
+    site_set lease-s 40
+    round
+    waits_for hosts
+    process_end tc1
+    process_end tc3
+    member_start tc2
+    eventually 60 tc2 -- operator cluster status --addr relay:tc2
+    recover tc2 --accept stranded-disks --audit last.audit --verbose 2>said
+    grep -E 'perimeter apply state/in-force .*--accept stranded-disks' said
+    [ -s state/lost-decisions.json ]
+    [ "$(operator status -o json | jq -c '[.manifest_version, .strict]')" = '[2,"yes"]' ]
 }

@@ -126,3 +126,21 @@ reference_count() {
     waits_for null --challenge "$challenge"
     is_strict yes
 }
+
+@test "a backup is restored without a dead node, although that strands the VM's disk" {
+    only_with_all
+    operator cluster backup last.backup --wait
+    process_end n1
+    sed -i '/^\[node n1\]/,+1d' site.conf
+    operator host wipe tc1 --yes
+    eventually 60 tc1 -- operator cluster status --addr relay:tc1
+    for _ in manifest recovery; do
+        run -2 tccpctl site recover site.conf tc1 --backup last.backup
+        approve 1
+        approve 2
+    done
+    tccpctl site recover site.conf tc1 --backup last.backup --accept stranded-disks --yes || [ $? = 2 ]
+    waits_for null
+    is_strict yes
+    [ "$(operator perimeter show -o json | jq .nodes)" = 1 ]
+}
