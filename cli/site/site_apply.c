@@ -726,7 +726,7 @@ const struct cli_command site_commands[] = {
      "and goes on like `site apply`. Repeat it after an interruption.\n"
      "Examples:\n"
      "  tccpctl site recover site.conf tc1 --wait\n"
-     "  tccpctl site recover site.conf tc1 --backup latest.backup --audit latest.audit --wait",
+     "  tccpctl site recover site.conf tc1 --backup last.backup --audit last.audit",
      recover_options, site_apply_run},
     {"site", "backup", "FILE", 1, 1, "fetch a backup of a site's coordinator",
      "The command saves a backup and an export of the audit log in the site's backup-directory, "
