@@ -346,6 +346,9 @@ enum exit_code status_run(struct cli *cli)
         const bool is_known = is_at_leader && policy_store_list(session, &references) == EXIT_DONE;
 
         problems_find_in_references(is_known ? references->references : NULL, problem_add, &lists);
+    } else if (*response->status->leader && cli->format == FORMAT_TABLE) {
+        note(cli, "Only the leader, %s, knows when reference sets expire.",
+             response->status->leader);
     }
     socket_note(cli, session, response->status, &lists);
     return output_object(cli, object, status_columns);

@@ -168,12 +168,13 @@ needs_attention() {
 
 # Only the leader is asked for the sets; what another member's socket says is not to look like "all is well".
 follower_says_what_it_does_not_know() {
-    local name leading
+    local name leading said
 
     leading=$(leader)
     for name in $(perimeter_names member); do
         if [ "$name" != "$leading" ]; then
-            perimeter_local_json "$name" '.attention[]' status | grep -q 'sets could not be read'
+            said=$(perimeter_local "$name" status 2>&1) || return
+            [[ $said == *"Only the leader, $leading, knows"* && $said != *'could not be read'* ]]
             return
         fi
     done
