@@ -8,7 +8,7 @@
 #   closed_on NAME              switches a host on; its console is $run/NAME.log. With closed_iommu=off, it has no IOMMU.
 #                               With closed_mor=off, its firmware does not offer to clear the memory after a reset.
 #                               $perimeter/NAME.devices can hold QEMU's options for other drives and NICs.
-#                               With TCCP_TPM_DELAY_MS, its TPM takes that long for each command.
+#                               If the caller defines closed_tpm_relay NAME SOCKET NEW-SOCKET, QEMU uses the latter.
 #   closed_cut NAME             cuts its power
 #
 # shellcheck shell=bash disable=SC2154  # perimeter, run, programs, members and nodes are set elsewhere
@@ -176,13 +176,9 @@ closed_on()
     process_start "$name-tpm" env "LD_PRELOAD=$programs/demo/sha256_tpm.so" \
         swtpm socket --tpm2 --tpmstate "dir=$perimeter/tpm/$name" --ctrl "type=unixio,path=$socket"
     wait_until 30 [ -S "$socket" ] || return
-    if [ -n "${TCCP_TPM_DELAY_MS:-}" ]; then
-        rm -f "$socket-slow"
-        echo "$TCCP_TPM_DELAY_MS" >"$socket-slow.delay"
-        process_end "$name-relay"
-        process_start "$name-relay" "$TOP_SRCDIR/tests/support/tools/slow_tpm.py" qemu "$socket-slow" "$socket"
+    if declare -F closed_tpm_relay >/dev/null; then
+        closed_tpm_relay "$name" "$socket" "$socket-slow" || return
         socket+=-slow
-        wait_until 30 [ -S "$socket" ] || return
     fi
     process_start "$name-qemu" qemu-system-x86_64 -machine q35,smm=on -accel "$closed_accelerator" -cpu "$cpu" \
         -m "$memory" -nodefaults -display none \

@@ -78,3 +78,14 @@ vm_start()
 {
     closed_eventually carol vm start "$1" --if-needed --wait --timeout 10m
 }
+
+# With TCCP_TPM_DELAY_MS, each host's TPM takes that long for each command.
+if [ -n "${TCCP_TPM_DELAY_MS:-}" ]; then
+    closed_tpm_relay() {
+        rm -f "$3"
+        echo "$TCCP_TPM_DELAY_MS" >"$3.delay"
+        process_end "$1-relay"
+        process_start "$1-relay" "$TOP_SRCDIR/tests/support/tools/slow_tpm.py" qemu "$3" "$2"
+        wait_until 30 [ -S "$3" ]
+    }
+fi
