@@ -268,13 +268,31 @@ static enum exit_code root_compare(const struct site *site, const struct root_fi
 static enum exit_code holders_check(const struct site *site)
 {
     const struct config_file *keys = site->file.keys;
+    const size_t count = config_list_size(keys, "key-holders");
+    struct digest ids[PERIMETER_KEY_COUNT_MAX];
 
-    for (size_t i = 0; site->key && i < config_list_size(keys, "key-holders"); i++) {
+    if (count > PERIMETER_KEY_COUNT_MAX) {
+        return report(site->cli, EXIT_FAILED, "", "key-holders names more than %d keys",
+                      PERIMETER_KEY_COUNT_MAX);
+    }
+    if (config_has(keys, "threshold") && config_number(keys, "threshold") > count) {
+        return report(site->cli, EXIT_FAILED, "lower it, or name more key-holders",
+                      "threshold is higher than the number of key holders, which is %zu", count);
+    }
+    for (size_t i = 0; i < count; i++) {
         const char *path = config_list_item(keys, "key-holders", i);
         OWN(public_key) struct public_key *key = NULL;
 
         CLI_TRY(public_key_load(&site->cli->client, path, &key));
-        if (view_equal(public_key_spki(key), private_key_spki(site->key))) {
+        ids[i] = public_key_id(key);
+        for (size_t k = 0; k < i; k++) {
+            if (digest_equal(&ids[k], &ids[i])) {
+                return report(site->cli, EXIT_FAILED, "each holder runs `tccpctl ete new-key`",
+                              "key-holders: %s and %s are the same key",
+                              config_list_item(keys, "key-holders", k), path);
+            }
+        }
+        if (site->key && view_equal(public_key_spki(key), private_key_spki(site->key))) {
             return report(site->cli, EXIT_FAILED, "each holder runs `tccpctl ete new-key`",
                           "key-holders: %s is the operator's own key", path);
         }
@@ -344,6 +362,20 @@ static enum exit_code signing_key_prepare(const struct site *site)
     return site_step_run(site->cli, &step, &(struct step_setup){0});
 }
 
+static enum exit_code build_plan(const struct site *site)
+{
+    OWN(site_step) struct site_step step = {0};
+
+    site_step_add(&step, "%s/appliance/build --check --variant %s --version %s",
+                  site_string(site, "source"), site_string(site, "variant"),
+                  site_string(site, "version"));
+    for (size_t i = 0; i < config_list_size(site->file.keys, "build-options"); i++) {
+        site_step_add(&step, "%s", config_list_item(site->file.keys, "build-options", i));
+    }
+    (void)site_will(site, "build the images of version %s", site_string(site, "version"));
+    return site_step_run(site->cli, &step, &(struct step_setup){.is_shown = true});
+}
+
 /* One version must stay one pair of images, because hosts and key holders know them by it. */
 enum exit_code site_images_prepare(const struct site *site)
 {
@@ -386,8 +418,7 @@ enum exit_code site_images_prepare(const struct site *site)
                       "%s", error);
     }
     if (site->plan) {
-        (void)site_will(site, "build the images of version %s", version);
-        return EXIT_DONE;
+        return build_plan(site);
     }
     CLI_TRY(signing_key_prepare(site));
     note(site->cli, "Building the images of version %s.", version);

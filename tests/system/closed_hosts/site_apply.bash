@@ -24,6 +24,7 @@ images_build()
         case $1 in
         --nts-server=*) words+=("$image_nts") ;;
         --succession=*) words+=("tccp.succession=${1#*=}") ;;
+        --check) return ;;
         --*=*) ;;
         --*) given[$1]=$2 && shift ;;
         *) roles=("$1") ;;

@@ -138,8 +138,11 @@ line_of() {
     run -0 tccpctl site apply site.conf --dry-run
     [[ $output == *"operator's key"*perimeter.root*'images of version 1'*drives/n1.img*'found the coordinator'* ]]
     [ -z "$(find . -name 'operator.*' -o -name 'db.*' -o -name client.conf -o -name ete -o -name images -o -name drives)" ]
-    sed -i '/^image-ca/d' site.conf
-    run -1 tccpctl site apply site.conf --dry-run
+    for mistake in '/^image-ca/d' s/key-3/key-2/ s/key-3/key-4/ 's/^strict.*/&\nthreshold = 4/' s/=nts-ca/=missing/ \
+        's/"--nts-ca/"--bogus", &/'; do
+        sed "$mistake" site.conf >wrong.conf
+        run ! tccpctl site apply wrong.conf --dry-run
+    done
 }
 
 @test "two users cannot share a key or a name, and a customer without a login is named" {
