@@ -258,10 +258,11 @@ static size_t count_of(const struct drain *drain, enum drain_state state)
     return count;
 }
 
-static struct phrase reason_of(const struct drain_vm *vm)
+static struct phrase reason_of(const struct drain *drain, const struct drain_vm *vm)
 {
     if (vm->state == DRAIN_STOPS) {
-        return phrase_of("its shutdown is due");
+        return phrase_of("its shutdown is due%s",
+                         count_of(drain, DRAIN_LEFT) > 0 ? ", but waits for the other VMs" : "");
     }
     if (vm->state != DRAIN_LEFT || vm->shutdown_at_s == 0) {
         return phrase_of("%s", vm->reason);
@@ -278,7 +279,7 @@ static void names_of(const struct drain *drain, size_t size, char *ret_names)
     *ret_names = '\0';
     for (size_t i = 0; i < drain->count && used < size; i++) {
         const struct drain_vm *vm = &drain->vms[i];
-        const struct phrase reason = reason_of(vm);
+        const struct phrase reason = reason_of(drain, vm);
 
         if (vm->state != DRAIN_MOVED && vm->state != DRAIN_ENDED && vm->state != DRAIN_SUSPENDED &&
             vm->state != DRAIN_SHUT_DOWN) {
@@ -428,6 +429,11 @@ static enum exit_code announce_some(struct drain *drain, bool *ret_has_asked)
         if (vm->state == DRAIN_LEFT && vm->shutdown_at_s == 0 && !vm->was_announced) {
             CLI_TRY(vm_announce(drain, vm));
             *ret_has_asked = true;
+        } else if (vm->state == DRAIN_LEFT && !vm->was_announced) {
+            vm->was_announced = true;
+            note(drain->cli,
+                 "%s keeps its announced time; to change it, first run `tccpctl node uncordon %s`",
+                 vm->subject.name, drain->node);
         }
     }
     return EXIT_DONE;

@@ -422,8 +422,13 @@ enum refusal_code vm_stopped(struct registry *registry, const struct command *co
     }
     memcpy(vm->detail, command->vm.detail, sizeof vm->detail);
     vm->refused = command->vm.refused;
-    if (vm->shutdown.has_begun && !vm->detail[0]) {
-        vm_explain(vm, "it was shut down for maintenance");
+    if (vm->shutdown.has_begun && command->vm.cause == STOP_ENDED) {
+        char detail[sizeof vm->detail];
+
+        /* The node's text may go on to say that the guest had to be forced off. */
+        (void)snprintf(detail, sizeof detail, "it was shut down for maintenance%.60s",
+                       strchr(command->vm.detail, ';') ?: "");
+        vm_explain(vm, detail);
     }
     if (command->vm.cause == STOP_ENDED && !vm->stop_requested &&
         response_of(registry, vm, node, &destination) == RESPONSE_STOP) {

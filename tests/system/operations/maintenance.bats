@@ -73,6 +73,8 @@ web_is() {
     customer vm stop scratch --force --yes --wait
     run -2 --separate-stderr perimeter_ctl node drain n1 --shutdown-at 1s -o json
     [ "$(jq -r .empty_at <<<"$output")" = "$at" ]
+    run -2 perimeter_ctl node drain n1 --shutdown-at 1s
+    [[ $output == *'web keeps its announced time'* ]]
 }
 
 @test "uncordoning the node cancels the shutdown, unless it is to be kept" {
@@ -92,6 +94,7 @@ web_is() {
     web_is '.state == "stopped" and .shutdown == "begun"'
     qemu_count n1 0
     customer vm get web | grep 'starts again'
+    web_is '.detail | test("for maintenance")'
     perimeter_ctl node uncordon n1
     eventually 60 n1 tc1 tc2 tc3 -- web_is '.state == "running" and .shutdown == null'
     vm_is scratch stopped
@@ -117,7 +120,7 @@ web_is() {
     # The leader checks once a second.
     sleep 2
     run -1 perimeter_ctl node drain n1
-    [[ $output == *'web (its shutdown is due)'* ]]
+    [[ $output == *'web (its shutdown is due, but waits for the other VMs)'* ]]
     web_is '.state == "running" and .shutdown == "due"'
     customer vm stop blocker --force --yes --wait
     perimeter_ctl node drain n1
