@@ -143,17 +143,22 @@ static bool platform_check(struct checkup *checkup)
 static enum exit_code machine_check(const struct cli *cli, struct checkup *checkup,
                                     struct boot_path *path, struct writer *digests)
 {
+    bool has_log;
+
     if (geteuid() != 0) {
         return report(cli, EXIT_DENIED, "sudo tccpctl host check",
                       "only root can read this machine's event log");
     }
-    if (platform_check(checkup)) {
+    has_log = platform_check(checkup);
+    if (has_log) {
         OWN(bytes) struct bytes log = {0};
         const struct pcr_bank pcrs = pcrs_read();
 
         CLI_TRY(file_load(&cli->client, EVENT_LOG_PATH, EVENT_LOG_SIZE_MAX, &log));
         firmware_check(checkup, bytes_view(&log), &pcrs, path);
         inventory_boot_write(bytes_view(&log), digests);
+    }
+    if (has_log || option_is_set(cli, "tcti")) {
         tpm_check(checkup, option_value(cli, "tcti"));
     }
     hardware_check(checkup);

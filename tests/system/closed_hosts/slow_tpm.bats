@@ -213,6 +213,8 @@ check() {
     grep -q 'owner hierarchy has a password; clear the TPM' findings
     run -1 timeout 60 "$programs/tcd/tcd" --config=tc1/tcd.conf
     [[ $output == *"owner hierarchy has a password"* ]]
+    run ! perimeter_tool host check --tcti "$(swtpm_tcti "$perimeter/tpm/tc1")"
+    [[ $output == *"owner hierarchy has a password"* ]]
 
     export TPM2TOOLS_TCTI=swtpm:path=$perimeter/tpm/n1/sock
     tpm2_changeauth -c owner earlier
