@@ -487,6 +487,7 @@ static enum exit_code store_find(struct site_test *test)
 static enum exit_code site_test(struct site_test *test, const struct cli *cli, const char *out)
 {
     const struct private_key *key;
+    char directory[PATH_MAX];
     OWN(fd) int lock = -1;
 
     if (!option_is_set(cli, "customer")) {
@@ -498,6 +499,10 @@ static enum exit_code site_test(struct site_test *test, const struct cli *cli, c
     }
     if (file_exists(out)) {
         return report(cli, EXIT_FAILED, "name another file with --out", "%s exists already", out);
+    }
+    path_beside(out, ".", sizeof directory, directory);
+    if (access(directory, W_OK) != 0) {
+        return report_errno(cli, "write", out);
     }
     CLI_TRY(cli_identity_key(cli, &key));
     test->cli = *cli;

@@ -72,6 +72,8 @@ has_backup_files() {
     run -4 perimeter_ctl site test nowhere --customer carol.key
     [[ $output == *build-guest* ]]
     run -1 perimeter_ctl site test guest --customer carol.key --out carol.key
+    run ! perimeter_ctl site test guest --customer carol.key --out nowhere/report.json
+    [[ $output == *'cannot write nowhere/report.json'* && $output != *Launching* ]]
     run -5 customer site test guest --customer carol.key
     run -5 site_test --customer operator.key
     [ ! -e report.json ]
