@@ -25,7 +25,7 @@ asks_for_drives() {
 }
 
 @test "three members are founded from a site file, and a node is added later" {
-    site_describe '/^\[node n1\]/,+1d'
+    site_describe '/^\[node n1\]/,+2d'
     run -2 tccpctl site apply site.conf
     cp ete/perimeter.root .
     site_time_serve
@@ -105,7 +105,7 @@ asks_for_drives() {
 }
 
 @test "a node whose section is removed leaves the manifest, once the loss of its disks is accepted" {
-    sed -i '/^\[node n1\]/,+1d' site.conf
+    sed -i '/^\[node n1\]/,+2d' site.conf
     run -2 tccpctl site apply site.conf
     closed_guide '4. Sign' site.md
     run ! tccpctl site apply site.conf
