@@ -88,6 +88,11 @@ static enum exit_code head_change(const struct cli *cli, const struct manifest *
     } else if (epoch && (number_parse(epoch, &head.epoch) != STATUS_OK || head.epoch == 0)) {
         return report_usage(cli, "--epoch takes a number from 1 on, or `next`");
     }
+    if (epoch && head.epoch < before->epoch) {
+        client_warn(&cli->client, "epoch-lowered",
+                    "the epoch falls from %llu, so a coordinator that has reached it refuses this",
+                    (unsigned long long)before->epoch);
+    }
     edit.status = manifest_edit_head(bytes_view(text), &head, &edit.text, &edit.error);
     return edit_take(cli, &edit, argument_at(cli, 0), text);
 }

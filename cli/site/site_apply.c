@@ -591,9 +591,13 @@ static enum exit_code survivor_check(const struct site *site)
         return report(site->cli, EXIT_NOT_FOUND, "name the member that is to continue",
                       "the site file has no section [member %s]", site->survivor);
     }
-    if (site->survivor && (!*site_recall("founded").text || site_rotation_is_under_way())) {
+    if (site->survivor && !*site_recall("founded").text) {
+        return report(site->cli, EXIT_FAILED, "`tccpctl site apply` founds it",
+                      "the site has not been founded yet, so there is nothing to recover");
+    }
+    if (site->survivor && site_rotation_is_under_way()) {
         return report(site->cli, EXIT_FAILED, "`tccpctl site apply` continues that",
-                      "the site is in the middle of its founding or of a rotation");
+                      "the site is in the middle of a rotation");
     }
     return EXIT_DONE;
 }
