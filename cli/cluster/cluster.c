@@ -143,6 +143,7 @@ static enum exit_code cluster_request(struct cli *cli)
     struct view challenge;
     bool is_endorsed = false;
 
+    option_wait_for_tpm(cli);
     CLI_TRY(challenge_option(cli, buffer, &challenge));
     ask.challenge = protobuf_data(challenge);
     ask.can_unlock = true;

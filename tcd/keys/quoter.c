@@ -31,7 +31,10 @@ struct showing {
     quoter_shown done; /* NULL: nobody asks, or the asker has been answered */
     void *argument;
     bool is_running;
+    unsigned timeout_count;
 };
+
+enum { SHOWING_TRIES_MAX = 8 };
 
 struct quoter {
     struct host *host;
@@ -192,7 +195,16 @@ static void showing_end(struct quoter *quoter, enum status status, struct host_e
 
 static void shown(void *argument, struct host_report *report)
 {
-    showing_end(argument, report->status, &report->evidence);
+    struct quoter *quoter = argument;
+
+    /* A slow TPM may spend a minute on sealing the seed first. If it hangs instead, on_health() has
+     * answered by now, or soon will. */
+    if (report->status == STATUS_TIMEOUT && quoter->showing.done &&
+        ++quoter->showing.timeout_count < SHOWING_TRIES_MAX) {
+        start_showing(quoter);
+        return;
+    }
+    showing_end(quoter, report->status, &report->evidence);
 }
 
 static void start_showing(struct quoter *quoter)

@@ -147,6 +147,17 @@ node_keeps_its_lease() {
     refute grep -a tpm-unavailable "$run"/{tc?,n1}.log
 }
 
+@test "a request for an endorsement waits while a slow TPM seals the seed" {
+    only_with_all
+    found 0
+    slow delay 300 tc1 tc2 tc3
+    perimeter_manifest 2
+    perimeter_sign
+    perimeter_ctl perimeter apply manifest.signed --yes
+    perimeter_ctl cluster request --challenge "$(perimeter_tool ete challenge -o name)" --out renewal --timeout 5m
+    [ -s renewal ]
+}
+
 # rsa_node [INDEX]: a member, and a node whose manifest entry names an RSA key that is not persistent. The certificate at
 # INDEX is removed.
 rsa_node() {
