@@ -45,15 +45,17 @@ static enum exit_code authorities_check(const struct site *site)
     return EXIT_DONE;
 }
 
-/* Key holders repeat the build, in which this option would overwrite a file of theirs. */
+/* Key holders repeat the build, in which --refresh-lock would overwrite a file of theirs. */
 static enum exit_code build_options_check(const struct site *site)
 {
     const struct config_file *keys = site->file.keys;
 
     for (size_t i = 0; i < config_list_size(keys, "build-options"); i++) {
-        if (strcmp(config_list_item(keys, "build-options", i), "--refresh-lock") == 0) {
+        const char *option = config_list_item(keys, "build-options", i);
+
+        if (strcmp(option, "--refresh-lock") == 0 || strcmp(option, "--check") == 0) {
             return report_key(site, keys, "build-options",
-                              phrase_of("--refresh-lock builds no images"));
+                              phrase_of("%s builds no images", option));
         }
     }
     return EXIT_DONE;

@@ -106,6 +106,7 @@ line_of() {
     refused 's|^range|mtu = 12\n&|' "site.conf:$(line_of ^range): mtu: "
     refused 's|"198.51.100.1"|"10.1.1.1"|' "site.conf:$(line_of '"198.51.100.1"'): gateway: "
     refused 's|^bridges|sector-size = 4000\n&|' "site.conf:$(line_of ^bridges): sector-size: "
+    refused 's/"--nts-ca/"--check", &/' '--check builds no images'
     refused 's/"--nts-ca/"--refresh-lock", &/' "site.conf:$(line_of ^build-options): build-options: "
     refused 's|store-ca.pem|typo.pem|' 'cannot open typo.pem'
     refused 's|tpm-ca.pem|carol.key.pub|' "site.conf:$(line_of ^manufacturer-cas): manufacturer-cas: "
