@@ -174,8 +174,8 @@ follower_says_what_it_does_not_know() {
     for name in $(perimeter_names member); do
         if [ "$name" != "$leading" ]; then
             said=$(perimeter_local "$name" status 2>&1) || return
-            [[ $said == *"Only the leader, $leading, knows"* && $said != *'could not be read'* ]]
-            return
+            [[ $said == *"Only the leader, $leading, knows"* && $said != *'could not be read'* ]] || return
+            return 0
         fi
     done
     return 1
