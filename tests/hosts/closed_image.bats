@@ -118,8 +118,8 @@ mirror_lists_make() {
 
 @test "early DMA is a part of the digest, and a diagnostic image never gets the profile" {
     [ "$(build --allow-early-dma node | digest_of node)" != "$(digest_of node <"$images.txt")" ]
-    refute grep -qa efi=disable_early_pci_dma\ nosmt out/node.efi
-    grep -qa efi=disable_early_pci_dma\ nosmt "$images/node.efi"
+    refute grep -qa efi=disable_early_pci_dma\ amd_iommu out/node.efi
+    grep -qa efi=disable_early_pci_dma\ amd_iommu "$images/node.efi"
     build --diagnostic node
     grep -qa console=tty0 out/node.efi
     run -0 predict out node
