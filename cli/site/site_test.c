@@ -367,14 +367,15 @@ static enum exit_code step_try(struct site_test *test, enum step step, struct va
     const uint64_t start_ms = time_boot_ms();
     enum exit_code result;
 
-    note(&test->cli, "[%d/%d] %s%s%s.", step + 1, STEP_COUNT, steps[step].title,
-         obstacle ? ": skipped, because " : "", obstacle ?: "");
     value_set_string(row, "step", steps[step].name);
     value_set_string(row, "result", "skipped");
     value_set_string(row, "reason", obstacle);
     if (obstacle) {
+        note(&test->cli, "[%d/%d] %s: skipped, because %s.", step + 1, STEP_COUNT,
+             steps[step].title, obstacle);
         return EXIT_DONE;
     }
+    note(&test->cli, "[%d/%d] %s.", step + 1, STEP_COUNT, steps[step].title);
     test->command = phrase_of("%s", steps[step].name);
     result = steps[step].run(test);
     test->has_passed[step] = result == EXIT_DONE;
