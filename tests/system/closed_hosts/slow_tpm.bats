@@ -39,6 +39,7 @@ slow() {
 
 # sent HOST PATTERN: how many such commands its TPM has got.
 sent() {
+    # grep fails if the count is 0, which is a result here.
     grep -acE "^($2)" "$run/$1-tpm.log" || true
 }
 
@@ -119,6 +120,7 @@ node_keeps_its_lease() {
     slow delay 3600000 "${survivors[1]}"
     truncate -s 0 "$run"/*-tpm.log
     process_signal "$dead" -KILL
+    # Time is the subject here: the members must not write again during many election timeouts.
     sleep 20
     [ "$(sent "${survivors[0]}" NV_Increment)" -le 1 ]
     [ "$(sent "${survivors[1]}" NV_Increment)" -le 1 ]
@@ -207,6 +209,7 @@ registers_with_one_slow_key() {
 check() {
     grep -v ^tccp: /etc/passwd >passwd
     echo 'tccp:x:0:0::/:/bin/false' >>passwd
+    # The callers compare the findings about the TPM. The exit status also counts this machine's other faults.
     # shellcheck disable=SC2016  # for the inner shell
     unshare --pid --fork --mount-proc sh -c 'mount --bind passwd /etc/passwd && exec "$@"' sh \
         "$programs/$1" --check --config="$perimeter/$2" >findings || true

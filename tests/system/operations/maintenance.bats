@@ -117,7 +117,7 @@ web_is() {
     customer vm launch "$perimeter/image" --name blocker --ephemeral --wait
     run -1 perimeter_ctl node drain n1 --shutdown-at 1s --grace 1s
     eventually 30 tc1 tc2 tc3 -- web_is '.shutdown == "due"'
-    # The leader checks once a second.
+    # This shows that nothing happens, and the leader checks once a second.
     sleep 2
     run -1 perimeter_ctl node drain n1
     [[ $output == *'web (its shutdown is due, but waits for the other VMs)'* ]]
