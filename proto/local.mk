@@ -13,6 +13,7 @@ PROTO_SCHEMAS = \
 	proto/perimeter.proto \
 	proto/policy.proto \
 	proto/port.proto \
+	proto/share.proto \
 	proto/vm.proto \
 	proto/vm_backup.proto
 

@@ -47,6 +47,10 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/types/disk_state.h \
 	%D%/registration/evidence_transfer.c %D%/registration/evidence_transfer.h \
 	%D%/registration/volume_keys.c %D%/registration/volume_keys.h \
+	%D%/share/share_attester.c %D%/share/share_attester.h \
+	%D%/share/share_keys.c %D%/share/share_keys.h \
+	%D%/share/share_messages.c %D%/share/share_messages.h \
+	%D%/share/share_verifier.c %D%/share/share_verifier.h \
 	%D%/token/token_claims.c %D%/token/token_claims.h \
 	%D%/token/token_line.c %D%/token/token_line.h \
 	%D%/token/token_prefix.c %D%/token/token_prefix.h \

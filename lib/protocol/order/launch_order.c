@@ -3,6 +3,7 @@
 #include "lib/base/cpu_description.h"
 #include "lib/base/message.h"
 #include "lib/protocol/disk/second_disk_message.h"
+#include "lib/protocol/share/share_keys.h"
 #include "lib/protocol/wire/sealing.h"
 
 #include "proto/vm.pb-c.h"
@@ -274,6 +275,10 @@ static enum status read_guest(const Tccp__GuestOrder *message, struct ordered_gu
         message->guest_version != guest_version_to_field(guest->version)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch order: the VM format");
     }
+    /* SHARE-6: the format is not signed, and an older one would migrate without K_VM. */
+    if (guest_setup_has_share(setup) && !guest_format_has(guest->version, FEATURE_KEY_SHARE)) {
+        return refuse(refusal, REFUSAL_ORDER, "the VM format is too old for a key share");
+    }
     if (message->vtpm_secret.len > 0) {
         if (!message->disk || !guest_format_has(guest->version, FEATURE_VTPM)) {
             return refuse(refusal, REFUSAL_MALFORMED, "launch order: the vTPM");
@@ -372,6 +377,43 @@ enum status launch_order_check(struct view bytes, const struct order_expectation
     return STATUS_OK;
 }
 
+static enum status check_rescue(const struct launch_order *order, struct view key,
+                                struct refusal *refusal)
+{
+    OWN(secret) struct secret passphrase = {0};
+
+    if (!launch_order_rescue(order)) {
+        return STATUS_OK;
+    }
+    return rescue_boot_open(&order->guest->rescue, key, &order->header.vm,
+                            order->header.start_generation, &passphrase, refusal);
+}
+
+static enum status check_whole_key(const struct launch_order *order, struct view key,
+                                   struct refusal *refusal)
+{
+    if (order->guest &&
+        guest_setup_check_key(order->guest->request.guest, &order->header.vm, key) != STATUS_OK) {
+        return refuse(refusal, REFUSAL_ORDER, "the key is not this VM's");
+    }
+    return check_rescue(order, key, refusal);
+}
+
+static enum status read_policy(const struct launch_order *order, struct view sealed,
+                               struct launch_policy *ret_policy, struct refusal *refusal)
+{
+    TRY(launch_policy_parse(sealed, ret_policy, refusal));
+    if (launch_order_has_share(order)) {
+        TRY(launch_policy_parse(bytes_view(&order->guest->request.guest->share.policy), ret_policy,
+                                refusal));
+        TRY(policy_change_check_ticket(&order->guest->change, ret_policy, refusal));
+    }
+    if (order->guest && order->guest->change.version.number > 0) {
+        *ret_policy = order->guest->change.settings.policy;
+    }
+    return STATUS_OK;
+}
+
 enum status launch_order_open(const struct launch_order *order, const struct scope *scope,
                               uint64_t generation_seen, const struct private_key *tk_kem,
                               struct vm_secret *ret_secret, struct launch_policy *ret_policy,
@@ -405,16 +447,27 @@ enum status launch_order_open(const struct launch_order *order, const struct sco
                                  bytes_view(&order->guest->owner_list), &scope->perimeter_id,
                                  &order->header.vm, refusal));
     }
-    if (launch_order_rescue(order)) {
-        OWN(secret) struct secret passphrase = {0};
-
-        TRY(rescue_boot_open(&order->guest->rescue, secret.key, &order->header.vm,
-                             order->header.start_generation, &passphrase, refusal));
+    if (launch_order_has_share(order)) {
+        secret.key = (struct view){0};
+    } else {
+        TRY(check_whole_key(order, secret.key, refusal));
     }
-    TRY(launch_policy_parse(secret.body, ret_policy, refusal));
-    if (order->guest && order->guest->change.version.number > 0) {
-        *ret_policy = order->guest->change.settings.policy;
-    }
+    TRY(read_policy(order, secret.body, ret_policy, refusal));
     *ret_secret = TAKE(secret);
+    return STATUS_OK;
+}
+
+enum status launch_order_join(const struct launch_order *order, struct view share,
+                              struct vm_secret *secret, struct refusal *refusal)
+{
+    uint8_t *place = secret->plaintext.data + VM_SECRET_HEADER_SIZE - VM_KEY_SIZE;
+    OWN(secret) struct secret key = {0};
+
+    ASSERT(launch_order_has_share(order) && secret->key.size == 0);
+    TRY(share_join((struct view){place, VM_KEY_SIZE}, share, &order->header.vm, &key));
+    TRY(guest_setup_check_key(order->guest->request.guest, &order->header.vm, secret_view(&key)));
+    TRY(check_rescue(order, secret_view(&key), refusal));
+    memcpy(place, key.data, VM_KEY_SIZE);
+    secret->key = (struct view){place, VM_KEY_SIZE};
     return STATUS_OK;
 }

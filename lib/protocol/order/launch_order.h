@@ -135,6 +135,10 @@ WARN_UNUSED enum status launch_order_check(struct view bytes,
  * policy's bytes are the secret's body. The customer's request, where the order has one, is
  * authenticated (launch_request_authenticate()). So is an owner's change, whose policy then
  * replaces the sealed one, and a rescue boot (NOT_AUTHORIZED).
+ *
+ * SHARE-4: the key has opened a blob of that request (ORDER). For a VM with a share, the secret's
+ * key is empty until launch_order_join(), which then makes the checks that need it. The policy of
+ * such a VM is always one that an owner has signed.
  */
 WARN_UNUSED enum status launch_order_open(const struct launch_order *order,
                                           const struct scope *scope, uint64_t generation_seen,
@@ -142,5 +146,15 @@ WARN_UNUSED enum status launch_order_open(const struct launch_order *order,
                                           struct vm_secret *ret_secret,
                                           struct launch_policy *ret_policy,
                                           struct refusal *refusal);
+
+static inline bool launch_order_has_share(const struct launch_order *order)
+{
+    return order->guest && guest_setup_has_share(order->guest->request.guest);
+}
+/* Completes the key in a secret from launch_order_open(). After a failure, the secret is as it was.
+ * STATUS_UNTRUSTED: the share, or the order's part of the key, is not this VM's. A refusal is about
+ * the rescue boot, and shows that both parts were right. */
+WARN_UNUSED enum status launch_order_join(const struct launch_order *order, struct view share,
+                                          struct vm_secret *secret, struct refusal *refusal);
 
 #endif

@@ -41,6 +41,7 @@ enum guest_feature {
     /* Its launch came at a command level at which closed members record suspected rollbacks. */
     FEATURE_ROLLBACK_RECORD = GUEST_VERSION_INTEGRITY,
     FEATURE_SYNCED_SETUP = GUEST_VERSION_FIFTH, /* cloud-init's setup survives a reset */
+    FEATURE_KEY_SHARE = GUEST_VERSION_FIFTH,    /* The customer may hold a part of its key. */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

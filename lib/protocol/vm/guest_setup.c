@@ -5,6 +5,7 @@
 #include "lib/protocol/types/disk_state.h"
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/guest_setup_message.h"
+#include "lib/protocol/vm/launch_policy.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/protocol/wire/sealing.h"
 
@@ -24,6 +25,9 @@ void guest_setup_free(struct guest_setup *setup)
     }
     bytes_free(&setup->image_key);
     bytes_free(&setup->boot_data);
+    bytes_free(&setup->share.service);
+    bytes_free(&setup->share.envelope);
+    bytes_free(&setup->share.policy);
     free(setup);
 }
 
@@ -85,6 +89,14 @@ enum status guest_setup_open(const struct guest_setup *setup, const struct scope
     return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "this key is not one of the VM's owners");
 }
 
+enum status guest_setup_check_key(const struct guest_setup *setup, const struct digest *vm,
+                                  struct view key)
+{
+    OWN(secret) struct secret passphrase = {0};
+
+    return vm_box_open_secret(key, BOX_IMAGE_KEY, vm, bytes_view(&setup->image_key), &passphrase);
+}
+
 /* --- the message --- */
 
 Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
@@ -116,6 +128,13 @@ Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,
     message->machine_options = setup->machine.options;
     message->vcpu_count = setup->machine.vcpu_count;
     message->memory_size = setup->machine.memory_size;
+    if (guest_setup_has_share(setup)) {
+        tccp__key_share__init(&room->share);
+        room->share.service = protobuf_data(bytes_view(&setup->share.service));
+        room->share.envelope = protobuf_data(bytes_view(&setup->share.envelope));
+        room->share.policy = protobuf_data(bytes_view(&setup->share.policy));
+        message->share = &room->share;
+    }
     return message;
 }
 
@@ -134,6 +153,16 @@ static bool owners_are_good(const Tccp__GuestSetup *message)
     return (message->n_owners == 1 && owner_is_good(owners[0])) ||
            (message->n_owners == 2 && owner_is_good(owners[0]) && owner_is_good(owners[1]) &&
             !view_equal(protobuf_view(owners[0]->key), protobuf_view(owners[1]->key)));
+}
+
+static bool share_is_good(const Tccp__KeyShare *share)
+{
+    const Tccp__Owner service = {.key = share->service, .envelope = share->envelope};
+    struct launch_policy policy;
+
+    return owner_is_good(&service) &&
+           launch_policy_parse(protobuf_view(share->policy), &policy, NULL) == STATUS_OK &&
+           launch_policy_needs_closed_hosts(&policy);
 }
 
 static struct vm_machine machine_of(const Tccp__GuestSetup *message)
@@ -178,6 +207,9 @@ static const char *find_fault(const Tccp__GuestSetup *message)
         (message->disk_lasts && !disk_size_is_good(message->disk_size))) {
         return "disk_size";
     }
+    if (message->share && !share_is_good(message->share)) {
+        return "share";
+    }
     return machine_is_good(machine_of(message)) ? NULL : "machine_options";
 }
 
@@ -206,6 +238,11 @@ enum status guest_setup_of_message(const Tccp__GuestSetup *message, struct guest
     }
     TRY(bytes_copy(protobuf_view(message->image_key), &setup->image_key));
     TRY(bytes_copy(protobuf_view(message->boot_data), &setup->boot_data));
+    if (message->share) {
+        TRY(bytes_copy(protobuf_view(message->share->service), &setup->share.service));
+        TRY(bytes_copy(protobuf_view(message->share->envelope), &setup->share.envelope));
+        TRY(bytes_copy(protobuf_view(message->share->policy), &setup->share.policy));
+    }
     strcpy(setup->allow, message->allow);
     setup->disk_size = message->disk_size;
     setup->disk_lasts = message->disk_lasts;

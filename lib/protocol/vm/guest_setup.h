@@ -23,6 +23,13 @@ struct guest_owner {
     struct bytes envelope;
 };
 
+/* See lib/protocol/share/share_keys.h. */
+struct key_share {
+    struct bytes service; /* SubjectPublicKeyInfo; empty if the VM has no share */
+    struct bytes envelope;
+    struct bytes policy; /* a valid LaunchPolicy that requires closed hosts */
+};
+
 struct vm_machine {
     uint64_t memory_size; /* bytes; 0: the image's */
     uint32_t vcpu_count;  /* 0: the image's */
@@ -44,7 +51,13 @@ struct guest_setup {
     uint64_t disk_size;                       /* bytes, as the guest sees it; 0: not known */
     bool disk_lasts;                          /* then disk_size_is_good(disk_size) */
     struct vm_machine machine;                /* zeroes unless vm_machine_is_signed() */
+    struct key_share share;
 };
+/* `setup` may be NULL. */
+static inline bool guest_setup_has_share(const struct guest_setup *setup)
+{
+    return setup && setup->share.service.size > 0;
+}
 /* Of one on the heap; NULL is ignored. */
 void guest_setup_free(struct guest_setup *setup);
 DEFINE_OWN_POINTER(guest_setup, guest_setup_free)
@@ -78,5 +91,10 @@ WARN_UNUSED enum status guest_setup_seal(struct guest_setup *setup,
 WARN_UNUSED enum status guest_setup_open(const struct guest_setup *setup, const struct scope *scope,
                                          const struct digest *vm, const struct private_key *owner,
                                          struct vm_secret *ret_secret, struct refusal *refusal);
+
+/* Whether this is the K_VM of the VM whose authenticated request has this setup. No other key opens
+ * what the customer has sealed into it. STATUS_UNTRUSTED. */
+WARN_UNUSED enum status guest_setup_check_key(const struct guest_setup *setup,
+                                              const struct digest *vm, struct view key);
 
 #endif

@@ -10,6 +10,7 @@
 struct guest_setup_message {
     Tccp__GuestSetup message;
     Tccp__Owner owners[GUEST_OWNER_COUNT_MAX], *owner_pointers[GUEST_OWNER_COUNT_MAX];
+    Tccp__KeyShare share;
     char *networks[GUEST_CARD_COUNT_MAX];
 };
 Tccp__GuestSetup *guest_setup_to_message(const struct guest_setup *setup,

@@ -21,6 +21,7 @@ enum status vm_box_key(struct view key, enum vm_box kind, const struct digest *v
         [BOX_BACKUP_MANIFEST] = "tccp-box-backup-manifest",
         [BOX_BACKUP_EXTRAS] = "tccp-box-backup-extras",
         [BOX_BACKUP_LINEAGE] = "tccp-box-backup-lineage",
+        [BOX_SHARE] = "tccp-box-share",
     };
 
     return vm_subkey(key, tags[kind], vm, ret_box_key);

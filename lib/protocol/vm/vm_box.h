@@ -33,6 +33,8 @@ enum vm_box {
     BOX_BACKUP_MANIFEST,    /* "tccp-box-backup-manifest": of an incremental backup */
     BOX_BACKUP_EXTRAS,      /* "tccp-box-backup-extras": of an image (vm_spec_forms.h) */
     BOX_BACKUP_LINEAGE,     /* "tccp-box-backup-lineage": the keys of a VM's predecessors */
+
+    BOX_SHARE, /* "tccp-box-share": under the key of one release instead of K_VM (share.proto) */
 };
 
 /* The key of one kind of box of one VM. key: K_VM. */

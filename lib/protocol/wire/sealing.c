@@ -21,6 +21,10 @@ static const char *sealing_tag(enum sealing sealing)
         return "tccp-vtpm";
     case SEALING_BACKUP:
         return "tccp-backup-keys";
+    case SEALING_SHARE:
+        return "tccp-share-envelope";
+    case SEALING_SHARE_RELEASE:
+        return "tccp-share-release";
     }
     ASSERT(!"a kind of sealing");
 }

@@ -19,6 +19,8 @@ enum sealing {
     SEALING_VOLUME, /* "tccp-volume": coordinator to a closed node's tk_kem */
     SEALING_VTPM,   /* "tccp-vtpm": coordinator to a node's tk_kem; aad: the VM's id */
     SEALING_BACKUP, /* "tccp-backup-keys": coordinator to a node's tk_kem; aad: the VM's id */
+    SEALING_SHARE,  /* "tccp-share-envelope": customer to the service's key; aad: the VM's id */
+    SEALING_SHARE_RELEASE, /* "tccp-share-release": the service to tk_kem; aad: its nonce */
 };
 
 WARN_UNUSED enum status sealing_info(enum sealing sealing, const struct scope *scope,
