@@ -1,0 +1,40 @@
+/*
+ * Answers nodes that wait for a customer's key share (docs/internals/key-share.md). It is the I/O
+ * around lib/protocol/share/share_verifier.h, for tccp-share, tccpctl and tccp-ec2. Invariants:
+ *
+ * - A release is in the log, and on the disk, before it is sent.
+ * - The pin in the state directory binds every program that answers.
+ * - No manifest and no policy change is accepted that is older than one seen before.
+ */
+#ifndef TCCP_CLIENT_SHARE_ANSWERER_H
+#define TCCP_CLIENT_SHARE_ANSWERER_H
+
+#include "lib/client/session/session.h"
+
+/* It caches the manifest and reference sets, and may serve several sessions with one perimeter, one
+ * at a time. Creating it does no I/O. */
+struct share_answerer;
+enum exit_code share_answerer_new(const struct client_context *client,
+                                  struct share_answerer **ret_answerer);
+void share_answerer_free(struct share_answerer *answerer);
+DEFINE_OWN_POINTER(share_answerer, share_answerer_free)
+
+struct share_outcome {
+    unsigned released_count, denied_count; /* of VMs */
+    struct refusal denial;                 /* the last one, or REFUSAL_NONE */
+};
+
+/*
+ * Asks the leader once what is waiting, and answers it with the key of the session's identity. If
+ * `vm` is NULL, that is the service's key, and all its VMs are answered. Otherwise it is the key of
+ * an administrator of that VM. The leader may hold the question for `wait_ms` if nothing waits.
+ *
+ * A denial is not a failure: it goes to the log, to the leader and to *ret_outcome. Neither is a
+ * node that goes away during the exchange. The session's timeout is not restarted. Callers repeat
+ * the step, with a pause if nothing was released.
+ */
+enum exit_code share_answerer_step(struct share_answerer *answerer, struct client_session *session,
+                                   const struct digest *vm, unsigned wait_ms,
+                                   struct share_outcome *ret_outcome);
+
+#endif
