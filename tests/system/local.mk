@@ -331,3 +331,6 @@ tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 TESTS += %D%/disks/vm_rescue.bats
 TESTS += %D%/recovery/forgotten_disks.bats
+
+# VMs with a key share.
+TESTS += %D%/share/story.bats
