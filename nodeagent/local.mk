@@ -280,6 +280,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/migration/disk_stream.c %D%/migration/disk_stream.h \
 	%D%/migration/disk_transfers.c %D%/migration/disk_transfers.h \
 	%D%/migration/migrator.c %D%/migration/migrator.h \
+	%D%/share/shares.c %D%/share/shares.h \
 	%D%/storage/backup_opening.c %D%/storage/backup_opening.h \
 	%D%/storage/copy_loop.c %D%/storage/copy_loop.h \
 	%D%/storage/directory_copies.c %D%/storage/directory_copies.h \

@@ -529,6 +529,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
     return vms_open(
         &(struct vms_config){
             .loop = program->loop,
+            .host = program->host,
             .launcher_fd = program->launcher_fd,
             .port_fd = program->port_fd,
             .folder = folder,

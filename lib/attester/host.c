@@ -23,7 +23,7 @@ struct job {
     struct host_task task;
     struct bytes credential_blob, credential_secret;
     const struct tpm_ek *ek; /* that the credential is for */
-    bool is_look;
+    bool is_look, is_background;
     host_done done; /* the loop's; NULL: answered, or forgotten */
     void *argument;
     struct job *next; /* errand */
@@ -53,8 +53,9 @@ struct host {
     enum status refused_for;
     struct ima_log_file ima_log;
 
-    struct job *errands; /* to be done first, in this order */
-    struct job *wanted;  /* what was asked for and is not answered; NULL: nothing */
+    struct job *errands;    /* to be done first, in this order */
+    struct job *wanted;     /* what was asked for and is not answered; NULL: nothing */
+    struct job *background; /* comes last; NULL: there is none, or it is running */
     struct job *running; /* what the worker has: one of these, one that came to nothing, a look */
     _Atomic uint64_t progress_ms; /* time_boot_ms() when that began, or the TPM last answered */
     struct timer *retry, *deadline, *silence;
@@ -189,7 +190,7 @@ static enum status task_do(struct job *job)
                                             .demand = task->demand,
                                             .event_log_path = host->config.event_log_path,
                                             .ima_log_path = host->config.ima_log_path,
-                                            .ima_log = &host->ima_log},
+                                            .ima_log = job->is_background ? NULL : &host->ima_log},
             &evidence));
         /* A resource manager's connection outlives a reset: what to do about it is found out when
          * the TPM is connected anew. */
@@ -368,6 +369,9 @@ static void host_go_on(struct host *host)
     if (host->is_closing || host->running || timer_is_running(host->retry)) {
         return;
     }
+    if (!job) {
+        job = host->background;
+    }
     if (!job && host->is_ill) {
         job = calloc(1, sizeof *job);
         if (!job) {
@@ -388,6 +392,8 @@ static void host_go_on(struct host *host)
             job_free(job);
         }
         timer_start(host->retry, BACKOFF_MAX_MS);
+    } else if (job->is_background) {
+        host->background = NULL;
     }
 }
 
@@ -415,6 +421,9 @@ static void job_done(void *argument)
             errand_end(host, &job->report);
         }
     } else if (job != host->wanted) {
+        if (job->is_background && job->done) {
+            job->done(job->argument, &job->report);
+        }
         job_free(job);
     } else if (!job->is_trouble && !is_restless) {
         wanted_answer(host, &job->report);
@@ -453,11 +462,10 @@ static void on_deadline(void *argument)
     wanted_end(host, is_restless ? STATUS_BUSY : STATUS_TIMEOUT);
 }
 
-enum status host_submit(struct host *host, const struct host_task *task, host_done done,
-                        void *argument)
+static enum status task_new(struct host *host, const struct host_task *task, host_done done,
+                            void *argument, struct job **ret_job)
 {
     OWN(job) struct job *job = NULL;
-    uint64_t now_ms = time_boot_ms(), left_ms;
 
     if (host->is_closing) {
         return STATUS_CLOSED;
@@ -477,10 +485,43 @@ enum status host_submit(struct host *host, const struct host_task *task, host_do
         TRY(bytes_copy(task->credential_secret, &job->credential_secret));
     }
     job->task.work.free = task->work.free;
+    *ret_job = TAKE(job);
+    return STATUS_OK;
+}
+
+enum status host_submit(struct host *host, const struct host_task *task, host_done done,
+                        void *argument)
+{
+    uint64_t now_ms = time_boot_ms(), left_ms;
+    struct job *job;
+
+    TRY(task_new(host, task, done, argument, &job));
     wanted_end(host, STATUS_CLOSED);
-    host->wanted = TAKE(job);
+    host->wanted = job;
     left_ms = task->deadline_ms > now_ms ? task->deadline_ms - now_ms : 0;
     timer_start(host->deadline, left_ms < DEADLINE_MS_MAX ? left_ms : DEADLINE_MS_MAX);
+    host_go_on(host);
+    return STATUS_OK;
+}
+
+static void background_forget(struct host *host, const void *argument)
+{
+    if (host->background && host->background->argument == argument) {
+        job_free(TAKE(host->background));
+    }
+    if (host->running && host->running->is_background && host->running->argument == argument) {
+        host->running->done = NULL;
+    }
+}
+
+enum status host_submit_background(struct host *host, const struct host_task *task, host_done done,
+                                   void *argument)
+{
+    if (host->background) {
+        return STATUS_BUSY;
+    }
+    TRY(task_new(host, task, done, argument, &host->background));
+    host->background->is_background = true;
     host_go_on(host);
     return STATUS_OK;
 }
@@ -557,6 +598,7 @@ void host_forget(struct host *host, const void *argument)
     if (host->wanted && host->wanted->argument == argument) {
         host->wanted->done = NULL;
     }
+    background_forget(host, argument);
 }
 
 const char *host_report_error(enum status status)
@@ -646,6 +688,7 @@ void host_close(struct host *host)
 {
     host->is_closing = true;
     wanted_end(host, STATUS_CLOSED);
+    ASSERT(!host->background);
     worker_close(host->urgent_worker);
     worker_close(host->worker);
     while (host->errands) {

@@ -94,6 +94,15 @@ WARN_UNUSED enum status host_submit(struct host *host, const struct host_task *t
                                     void *argument);
 
 /*
+ * The same for a task that yields to all others and cancels none, so it delays a renewal by its own
+ * duration at most. It has no deadline and is tried once: STATUS_TPM if the TPM is in trouble. It
+ * reads the IMA log by itself, and leaves the position of the other tasks as it is. STATUS_BUSY
+ * while another one waits for the TPM. It has to end, or be forgotten, before host_close().
+ */
+WARN_UNUSED enum status host_submit_background(struct host *host, const struct host_task *task,
+                                               host_done done, void *argument);
+
+/*
  * Something that this program has to have done, whoever asks for evidence: it comes before any
  * task, one errand after the other, and is tried until the TPM works. done(STATUS_CLOSED): the host
  * was closed before. The rest is as host_submit() says.

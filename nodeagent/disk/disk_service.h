@@ -15,6 +15,7 @@
 #include "lib/protocol/image/image_store.h"
 #include "nodeagent/disk/disk_labels.h"
 #include "nodeagent/image/image_source.h"
+#include "nodeagent/share/shares.h"
 #include "nodeagent/storage/storage_watch.h"
 
 struct disk_service;
@@ -23,6 +24,7 @@ struct disk_service;
 struct disk_service_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
+    struct shares *shares;
     struct worker *worker; /* opens the files of a migration; see disk_service_stop() */
     const struct storage *local_storage, *shared_storage;
     const char *storage_name, *export_folder;

@@ -20,7 +20,7 @@ enum {
     /* The lease runs on CLOCK_BOOTTIME, timers do not: they stop while the machine sleeps. */
     LEASE_TICK_MS = 1000,
     LEASE_LENGTH_MIN_MS = 1000,
-    CONSOLE_QUEUED_SIZE_MAX = 128 * 1024, /* bytes on the connection, behind which none goes */
+    BULK_QUEUED_SIZE_MAX = 128 * 1024, /* bytes on the connection, behind which none goes */
 };
 
 /* --- lease --- */
@@ -407,8 +407,9 @@ enum status registrant_send_vm(struct registrant *registrant, Tccp__NodeMessageK
         return STATUS_NOT_READY;
     }
     connection = client_connection(registrant->client);
-    if (kind == TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME && connection &&
-        connection_queued_size(connection) > CONSOLE_QUEUED_SIZE_MAX) {
+    if ((kind == TCCP__NODE_MESSAGE_KIND__CONSOLE_FRAME ||
+         kind == TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE) &&
+        connection && connection_queued_size(connection) > BULK_QUEUED_SIZE_MAX) {
         return STATUS_BUSY;
     }
     TRY(node_message_pack(kind, payload, &frame));

@@ -105,7 +105,7 @@ WARN_UNUSED enum status registrant_identity(const struct registrant *registrant,
                                             struct registrant_identity *ret_identity);
 /* Says something about VMs to the coordinator. STATUS_NOT_READY while there is no connection on
  * which the registration is known: on_renewed() says when there is a new one. STATUS_BUSY, for
- * a CONSOLE_FRAME only: a renewal would have to wait behind it. */
+ * a CONSOLE_FRAME or SHARE_EVIDENCE: a renewal would have to wait behind it. */
 WARN_UNUSED enum status registrant_send_vm(struct registrant *registrant,
                                            Tccp__NodeMessageKind kind, struct view payload);
 /* Ends all that is under way. No callback runs afterwards. */

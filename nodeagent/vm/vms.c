@@ -292,6 +292,20 @@ static void take_backup_order(struct vms *vms, struct view payload,
     disk_service_order_backup(vms->disks, payload);
 }
 
+static void on_share_challenge(struct vms *vms, struct view payload,
+                               UNUSED const struct registrant_identity *identity,
+                               UNUSED const struct public_key *tc_sign)
+{
+    shares_on_challenge(vms->shares, payload);
+}
+
+static void on_share_release(struct vms *vms, struct view payload,
+                             UNUSED const struct registrant_identity *identity,
+                             UNUSED const struct public_key *tc_sign)
+{
+    shares_on_release(vms->shares, payload);
+}
+
 /* All that the coordinator may say about VMs, and what takes it. */
 static const struct {
     Tccp__NodeMessageKind kind;
@@ -308,6 +322,8 @@ static const struct {
     {TCCP__NODE_MESSAGE_KIND__MIGRATION_DECISION, vms_take_decision},
     {TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, take_health_order},
     {TCCP__NODE_MESSAGE_KIND__TOKEN_REPLY, vms_take_token},
+    {TCCP__NODE_MESSAGE_KIND__SHARE_CHALLENGE, on_share_challenge},
+    {TCCP__NODE_MESSAGE_KIND__SHARE_RELEASE, on_share_release},
 };
 
 bool vms_message(struct vms *vms, Tccp__NodeMessageKind kind, struct view payload)
@@ -378,6 +394,7 @@ void vms_registration_lost(struct vms *vms)
     size_t cursor = 0;
 
     consoles_reset(vms->consoles);
+    shares_reset(vms->shares);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state != RECORD_OVER && !record_survives(&entry->record)) {
             entry_end(entry, RECORD_NO_OUTCOME, "its registration was lost");
@@ -396,6 +413,7 @@ void vms_registered(struct vms *vms)
         return;
     }
     consoles_reset(vms->consoles);
+    shares_reset(vms->shares);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state == RECORD_OVER) {
             /* Otherwise the inventory would have a guest that shut down count as lost, and it
@@ -484,6 +502,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     disk_service_checkpoint(vms->disks, TAKE(vms->owes_checkpoints) || is_new_connection);
     if (is_new_connection) {
         consoles_reset(vms->consoles);
+        shares_reset(vms->shares);
         tell_all(vms);
     }
     /* After that: whatever ended without a connection has been told once. */
@@ -496,6 +515,7 @@ void vms_shut_down(struct vms *vms)
     size_t cursor = 0;
 
     vms->is_shutting_down = true;
+    shares_reset(vms->shares);
     while ((entry = table_next(&vms->table, &cursor))) {
         entry_suspend_for_shutdown(entry);
     }
@@ -668,6 +688,7 @@ static enum status disks_open(struct vms *vms)
     const struct disk_service_config disks = {
         .loop = config->loop,
         .uplink = &vms->uplink,
+        .shares = vms->shares,
         .worker = vms->worker,
         .local_storage = config->local_storage,
         .shared_storage = config->shared_storage,
@@ -713,6 +734,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
                                   .send = config->callbacks.send,
                                   .argument = config->argument};
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
+    vms->shares = shares_new(config->loop, &vms->uplink, config->host);
     vms->searches = file_searches_new(config->loop, &vms->uplink);
     vms->folder = strdup(config->folder);
     if (!vms->folder) {
@@ -769,6 +791,7 @@ void vms_close(struct vms *vms)
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
     disk_service_free(vms->disks);
+    shares_free(vms->shares);
     table_free(&vms->table);
     free(vms->folder);
     free(vms);

@@ -31,6 +31,7 @@ struct vms_callbacks {
 
 struct vms_config {
     struct uv_loop_s *loop;
+    struct host *host;  /* attests to customers for their key shares; it outlives the vms */
     int launcher_fd;    /* of launcher_client_inherited(), taken on success; -1: no VM is served */
     int port_fd;        /* to tccp-port, and the caller's; -1: this node has no networks */
     const char *folder; /* the agent's own, for overlays: made if missing, and emptied; copied */

@@ -30,6 +30,7 @@
 #include "nodeagent/qemu/power.h"
 #include "nodeagent/qemu/run_watch.h"
 #include "nodeagent/qemu/screen_dump.h"
+#include "nodeagent/share/shares.h"
 #include "nodeagent/vm/vm_owners.h"
 #include "nodeagent/vm/vms.h"
 
@@ -46,6 +47,7 @@ struct vms {
     struct port_client *cards;   /* NULL: this node has no networks */
     struct cpu_probe *cpu_probe; /* NULL: there is no launcher, or it is too old */
     struct consoles *consoles;
+    struct shares *shares;
     struct health_service *health;
     struct disk_service *disks;
     struct disk_transfers *transfers;

@@ -9,7 +9,7 @@
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
 SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd/members tcd/nodes tcd/reconcile tcd/admin tcd/server
-nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/pool
+nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/share nodeagent/pool
 nodeagent/host nodeagent/storage nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console
 nodeagent/migration nodeagent/vm
 lib/client/base lib/client/session lib/client/image lib/client/library lib/client/vm lib/client/disk
