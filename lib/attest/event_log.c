@@ -1,11 +1,12 @@
 #include "lib/attest/event_log.h"
 
 #include "lib/attest/tpm_structures.h"
-#include "lib/base/statement.h"
 #include "lib/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 enum { FIRMWARE_PCR_COUNT = 8, SHA1_SIZE = 20 };
 
@@ -74,7 +75,8 @@ struct event_type_text event_type_text(uint32_t type)
 enum status event_type_of_name(struct view name, uint32_t *ret_type)
 {
     for (size_t i = 0; i < ARRAY_SIZE(type_names); i++) {
-        if (word_is(&(struct word){.text = name}, type_names[i].name)) {
+        if (name.size == strlen(type_names[i].name) &&
+            strncasecmp((const char *)name.data, type_names[i].name, name.size) == 0) {
             *ret_type = type_names[i].type;
             return STATUS_OK;
         }

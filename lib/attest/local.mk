@@ -13,7 +13,7 @@ lib_attest_libattest_a_SOURCES = \
 	%D%/ek_template.c \
 	%D%/event_description.c %D%/event_description.h \
 	%D%/event_log.c %D%/event_log.h \
-	%D%/event_role.c %D%/event_role.h \
+	%D%/event_role.c %D%/event_role.h %D%/event_role_learn.c \
 	%D%/event_sequence.c %D%/event_sequence.h \
 	%D%/file_set.c %D%/file_set.h \
 	%D%/host_profile.c %D%/host_profile.h \

@@ -18,7 +18,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/reach.c %D%/reach.h \
 	%D%/log.c %D%/log.h \
 	%D%/log_limit.c %D%/log_limit.h \
-	%D%/merkle.c %D%/merkle.h \
+	%D%/merkle.c %D%/merkle.h %D%/merkle_tree.c \
 	%D%/message.h \
 	%D%/pem.c %D%/pem.h \
 	%D%/plain_text.c %D%/plain_text.h %D%/plain_text_encode.c %D%/plain_text_internal.h \

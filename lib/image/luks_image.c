@@ -3,7 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/secret.h"
 #include "lib/crypto/entropy.h"
-#include "lib/image/qcow2_reader.h"
+#include "lib/image/qcow2.h"
 #include "lib/image/qemu_img.h"
 
 #include <errno.h>

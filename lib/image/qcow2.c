@@ -1,5 +1,7 @@
 #include "lib/image/qcow2.h"
 
+#include <inttypes.h>
+
 enum {
     L1_ENTRY_DISK_SIZE = QCOW2_SPAN_CLUSTERS * QCOW2_CLUSTER_SIZE,
     REFCOUNT_ORDER = 4, /* 16 bits each */
@@ -17,6 +19,7 @@ _Static_assert(AT_L1_MAX + L1_CLUSTER_COUNT_MAX <= QCOW2_CLUSTER_SIZE / QCOW2_RE
                "one cluster of reference counts is enough");
 _Static_assert(QCOW2_DISK_SIZE_MAX / L1_ENTRY_DISK_SIZE <= UINT32_MAX, "entries are counted in 32");
 
+enum { CLUSTER_BITS_MIN = 9, CLUSTER_BITS_MAX = 21 };
 enum { HEAD_SIZE = QCOW2_AT_LUKS * QCOW2_CLUSTER_SIZE + LUKS1_SIZE };
 
 static uint64_t offset_of(uint64_t cluster)
@@ -93,5 +96,40 @@ enum status qcow2_lay_out(uint64_t disk_size, struct view luks, struct bytes *re
     writer_view(&writer, luks);
     TRY(writer_take(&writer, ret_head));
     *ret_size = offset_of(cluster_count);
+    return STATUS_OK;
+}
+
+enum status qcow2_header_parse(struct view bytes, struct qcow2_header *ret_header,
+                               struct refusal *ret_refusal)
+{
+    struct reader reader = reader_of(bytes);
+    const uint32_t magic = reader_u32(&reader), version = reader_u32(&reader);
+    const uint64_t backing_offset = reader_u64(&reader);
+    const uint32_t backing_size = reader_u32(&reader);
+    struct qcow2_header header;
+    uint64_t incompatible;
+
+    header.cluster_bits = reader_u32(&reader);
+    header.disk_size = reader_u64(&reader);
+    header.crypt_method = reader_u32(&reader);
+    header.l1_entry_count = reader_u32(&reader);
+    header.l1_offset = reader_u64(&reader);
+    (void)reader_view(&reader, 24); /* refcount_table_offset to snapshots_offset */
+    incompatible = reader_u64(&reader);
+    if (reader.bad || magic != QCOW2_MAGIC || version != QCOW2_VERSION) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "not a qcow2 image of version 3");
+    }
+    if (backing_offset || backing_size) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image is dependent on another file");
+    }
+    if (incompatible & ~(uint64_t)QCOW2_INCOMPATIBLE_DIRTY) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "features 0x%" PRIx64 ": an external data file, or damage", incompatible);
+    }
+    if (header.disk_size == 0 || header.disk_size % QCOW2_SECTOR_SIZE ||
+        header.cluster_bits < CLUSTER_BITS_MIN || header.cluster_bits > CLUSTER_BITS_MAX) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "sizes that do not make sense");
+    }
+    *ret_header = header;
     return STATUS_OK;
 }

@@ -1,11 +1,12 @@
 /*
  * An empty qcow2 image of version 3, with or without LUKS inside, as bytes (QEMU's
- * docs/interop/qcow2.txt): the format's numbers, and the start of such a file.
+ * docs/interop/qcow2.txt): the format's numbers, the start of such a file, and its header's parser.
  */
 #ifndef TCCP_IMAGE_QCOW2_H
 #define TCCP_IMAGE_QCOW2_H
 
 #include "lib/base/bytes.h"
+#include "lib/base/refusal.h"
 #include "lib/crypto/luks1.h"
 
 enum {
@@ -57,5 +58,16 @@ WARN_UNUSED enum status qcow2_format(uint64_t disk_size, struct view passphrase,
  * head is three clusters of 64 KiB. STATUS_NO_MEMORY. */
 WARN_UNUSED enum status qcow2_lay_out(uint64_t disk_size, struct view luks, struct bytes *ret_head,
                                       uint64_t *ret_size);
+
+struct qcow2_header {
+    uint64_t disk_size; /* bytes: some sectors */
+    uint32_t cluster_bits, crypt_method;
+    uint32_t l1_entry_count; /* these two are not checked */
+    uint64_t l1_offset;
+};
+/* Of the file's first bytes. REFUSAL_MALFORMED unless it is of version 3, names no other file and
+ * needs no feature. */
+WARN_UNUSED enum status qcow2_header_parse(struct view bytes, struct qcow2_header *ret_header,
+                                           struct refusal *ret_refusal);
 
 #endif

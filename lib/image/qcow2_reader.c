@@ -10,7 +10,7 @@
 #define ENTRY_ZEROES UINT64_C(1)
 #define NO_SPAN UINT64_MAX
 
-enum { CLUSTER_BITS_MIN = 9, CLUSTER_BITS_MAX = 21, EXTENSION_ALIGNMENT = 8 };
+enum { EXTENSION_ALIGNMENT = 8 };
 
 struct qcow2_reader {
     struct qcow2_source source;
@@ -20,41 +20,6 @@ struct qcow2_reader {
     uint64_t span; /* whose table is at hand */
     uint8_t table[QCOW2_CLUSTER_SIZE];
 };
-
-enum status qcow2_header_parse(struct view bytes, struct qcow2_header *ret_header,
-                               struct refusal *ret_refusal)
-{
-    struct reader reader = reader_of(bytes);
-    const uint32_t magic = reader_u32(&reader), version = reader_u32(&reader);
-    const uint64_t backing_offset = reader_u64(&reader);
-    const uint32_t backing_size = reader_u32(&reader);
-    struct qcow2_header header;
-    uint64_t incompatible;
-
-    header.cluster_bits = reader_u32(&reader);
-    header.disk_size = reader_u64(&reader);
-    header.crypt_method = reader_u32(&reader);
-    header.l1_entry_count = reader_u32(&reader);
-    header.l1_offset = reader_u64(&reader);
-    (void)reader_view(&reader, 24); /* refcount_table_offset to snapshots_offset */
-    incompatible = reader_u64(&reader);
-    if (reader.bad || magic != QCOW2_MAGIC || version != QCOW2_VERSION) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "not a qcow2 image of version 3");
-    }
-    if (backing_offset || backing_size) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "the image is dependent on another file");
-    }
-    if (incompatible & ~(uint64_t)QCOW2_INCOMPATIBLE_DIRTY) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED,
-                      "features 0x%" PRIx64 ": an external data file, or damage", incompatible);
-    }
-    if (header.disk_size == 0 || header.disk_size % QCOW2_SECTOR_SIZE ||
-        header.cluster_bits < CLUSTER_BITS_MIN || header.cluster_bits > CLUSTER_BITS_MAX) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "sizes that do not make sense");
-    }
-    *ret_header = header;
-    return STATUS_OK;
-}
 
 /* Nothing but the header lies in the first cluster. */
 static enum status cluster_read(const struct qcow2_source *source, uint64_t offset,

@@ -9,17 +9,6 @@
 #include "lib/base/refusal.h"
 #include "lib/image/qcow2.h"
 
-struct qcow2_header {
-    uint64_t disk_size; /* bytes: some sectors */
-    uint32_t cluster_bits, crypt_method;
-    uint32_t l1_entry_count; /* these two are not checked */
-    uint64_t l1_offset;
-};
-/* Of the file's first bytes. REFUSAL_MALFORMED unless it is of version 3, names no other file and
- * needs no feature. */
-WARN_UNUSED enum status qcow2_header_parse(struct view bytes, struct qcow2_header *ret_header,
-                                           struct refusal *ret_refusal);
-
 struct qcow2_source {
     /* Of a cluster that begins below `size`; what lies beyond the file's end reads as zeroes. Its
      * failures are handed on. */

@@ -82,7 +82,7 @@ fof(start, axiom, ![Node, Vm, Ordered, Image, Nonce, Key, First, Second]: (
     & ((same(Vm, vm(pk(First), Nonce, Image)) & has(sign(First, request(Image, Second)))) | without(signed_owners)) )
     => (runs(Vm, Image, Second, Key) & has(sign(Key, proof(Vm, Node)))))).
 
-% --- The customer verifies the proof (lib/protocol/order/launch_proof.c) ---
+% --- The customer verifies the proof (lib/protocol/order/launch_report.c) ---
 
 % The coordinator's report is left out, so this shows what the node's MAC proves by itself.
 %

@@ -1,10 +1,7 @@
 #include "lib/protocol/audit/audit_head.h"
 
 #include "lib/base/fields.h"
-#include "lib/base/message.h"
-#include "lib/crypto/x509.h"
 #include "lib/perimeter/cluster_trust.h"
-#include "lib/perimeter/recovery.h"
 #include "lib/protocol/audit/audit_slice.h"
 
 #include <inttypes.h>
@@ -57,6 +54,14 @@ static bool head_read(struct view bytes, struct audit_head *ret_head, struct hea
     ret_parts->signature = reader_sized16(&reader, SIGNATURE_SIZE_MAX);
     return reader_done(&reader) && ret_head->size >> AUDIT_HEIGHT_MAX == 0 &&
            ret_head->subject.last < ret_head->size && ret_head->linked_from <= ret_head->size;
+}
+
+struct view audit_head_certificate(struct view bytes)
+{
+    struct head_parts parts;
+    struct audit_head head;
+
+    return head_read(bytes, &head, &parts) ? parts.ca_certificate : (struct view){0};
 }
 
 static enum status head_verify(struct view bytes, const struct digest *perimeter_id,
@@ -133,48 +138,4 @@ enum status audit_head_check_extends(const struct audit_head *head, const struct
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_AUDIT_FORK, "its first %" PRIu64 " entries differ",
                         known->size);
-}
-
-/* The key holders may have changed between the recovery and the head. */
-static bool is_signed_since(const Tccp__SignedDocument *order, const struct scope *scope,
-                            const Tccp__PerimeterBundle *bundle, uint64_t succession)
-{
-    struct perimeter_root root;
-    enum status status = root_parse(protobuf_view(bundle->root), &root, NULL);
-
-    for (size_t i = 0; status == STATUS_OK; i++) {
-        if (root.succession >= succession &&
-            signed_document_check(order, DOCUMENT_RECOVERY, scope, &root, NULL) == STATUS_OK) {
-            return true;
-        }
-        status = i < bundle->n_successions
-                     ? root_apply_succession(&root, bundle->successions[i], NULL)
-                     : STATUS_NOT_FOUND;
-    }
-    return false;
-}
-
-bool audit_head_is_recovered(struct view bytes, const struct audit_head *known, struct view order)
-{
-    OWN(message) Tccp__PerimeterBundle *bundle = NULL;
-    OWN(message) Tccp__SignedDocument *document = NULL;
-    struct certificate_authority authority;
-    struct recovery recovery;
-    struct head_parts parts;
-    struct audit_head head;
-
-    if (!head_read(bytes, &head, &parts) ||
-        head_verify(bytes, &known->scope.perimeter_id, &head, NULL) != STATUS_OK ||
-        certificate_check_authority(parts.ca_certificate, head.time_s, &authority, NULL) !=
-            STATUS_OK ||
-        bundle_read(authority.bundle, &bundle, NULL) != STATUS_OK) {
-        return false;
-    }
-    document = (Tccp__SignedDocument *)protobuf_unpack(&tccp__signed_document__descriptor, order,
-                                                       SIGNED_DOCUMENT_SIZE_MAX);
-    return document &&
-           recovery_parse(protobuf_view(document->document), &recovery, NULL) == STATUS_OK &&
-           digest_equal(&recovery.scope.perimeter_id, &known->scope.perimeter_id) &&
-           recovery.era <= head.era && recovery.era > known->era &&
-           is_signed_since(document, &recovery.scope, bundle, known->succession);
 }

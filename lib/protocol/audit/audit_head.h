@@ -40,6 +40,8 @@ WARN_UNUSED enum status audit_head_make(const struct audit_head *head, struct vi
  * REFUSAL_AUDIT_ALTERED for any other fault. */
 WARN_UNUSED enum status audit_head_check(struct view bytes, const struct digest *perimeter_id,
                                          struct audit_head *ret_head, struct refusal *ret_refusal);
+/* The CA certificate inside a head, not verified. It is empty if the head is malformed. */
+struct view audit_head_certificate(struct view bytes);
 
 /* `proof` is the empty slice at known->size, or empty if the coordinator has none.
  * REFUSAL_AUDIT_ROLLBACK, REFUSAL_AUDIT_FORK, REFUSAL_AUDIT_GAP or REFUSAL_AUDIT_ALTERED. */

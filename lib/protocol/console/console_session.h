@@ -27,6 +27,8 @@ enum { CONSOLE_INPUT_SIZE_MAX = 4096 }; /* bytes that were typed, and that no TY
 /* vm_key: K_VM. */
 WARN_UNUSED enum status console_key_derive(struct view vm_key, const struct digest *vm,
                                            struct secret *ret_key);
+/* What one side, "agent" or "owner", sends to prove that it has that key. */
+struct digest console_proof_of(struct view key, const char *side, const struct digest *exporter);
 
 /* --- the agent's end of one channel --- */
 

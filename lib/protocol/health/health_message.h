@@ -7,6 +7,8 @@
 #include "lib/protocol/health/health_details.h"
 #include "lib/protocol/order/launched.h"
 
+enum { HEALTH_ORDER_SIZE_MAX = 1024, HEALTH_MEASUREMENT_SIZE_MAX = 32 * 1024 };
+
 struct health_order {
     struct digest vm;
     uint64_t generation, registration;

@@ -6,6 +6,8 @@
 #include "lib/protocol/migration/migration_ticket.h"
 #include "lib/protocol/types/disk_state.h"
 
+enum { MIGRATION_REPORT_SIZE_MAX = 1024, MIGRATION_DECISION_SIZE_MAX = 256 };
+
 /* Completed and frozen (source), loaded and frozen (destination). */
 struct migration_report {
     enum migration_side side;

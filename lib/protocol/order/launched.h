@@ -6,6 +6,7 @@
 #include "lib/protocol/wire/signed_message.h"
 
 enum { STARTUP_MEASUREMENT_SIZE_MAX = 1024 };
+enum { LAUNCHED_SIZE_MAX = STARTUP_MEASUREMENT_SIZE_MAX + 256 };
 
 struct startup_measurement {
     struct digest disk;

@@ -6,7 +6,6 @@
 #include "lib/attest/ek_certificate.h"
 #include "lib/attest/evidence_message.h"
 #include "lib/base/capability.h"
-#include "lib/base/text.h"
 #include "lib/crypto/sign.h"
 #include "lib/perimeter/manifest.h"
 
@@ -133,36 +132,6 @@ static enum status parse_hello(struct verifier *verifier, struct view message,
     memcpy(verifier->nonces.host, hello->nonce.data, NONCE_SIZE);
     memcpy(verifier->nonces.coordinator, verifier->config.nonce, NONCE_SIZE);
     return STATUS_OK;
-}
-
-enum status registration_policy(const struct manifest *manifest, enum attester_role role,
-                                const struct tpm_name *ek_name,
-                                const struct manifest_policy **ret_policy, const char **ret_name,
-                                struct refusal *ret_refusal)
-{
-    struct view name = tpm_name_view(ek_name);
-    char text[HEX_SIZE(TPM_NAME_SIZE_MAX)];
-
-    if (role == ATTESTER_MEMBER) {
-        const struct manifest_member *member = manifest_member_by_ek(manifest, name);
-
-        if (member) {
-            *ret_policy = manifest->member_policy;
-            *ret_name = member->name;
-            return STATUS_OK;
-        }
-    } else {
-        const struct manifest_node *node = manifest_node_by_ek(manifest, name);
-
-        if (node) {
-            *ret_policy = node->policy;
-            *ret_name = node->name;
-            return STATUS_OK;
-        }
-    }
-    hex_encode(name, text);
-    return refuse(ret_refusal, REFUSAL_EK_NOT_IN_MANIFEST, "no %s has the endorsement key %s",
-                  role == ATTESTER_MEMBER ? "member" : "node", text);
 }
 
 static enum status check_ek(struct verifier *verifier, struct refusal *ret_refusal)

@@ -9,6 +9,8 @@
 #include "lib/protocol/disk/storage_space.h"
 #include "lib/protocol/registration/registration.h"
 
+enum { RENEWAL_MESSAGE_SIZE_MAX = REGISTRATION_MESSAGE_SIZE_MAX };
+
 /* What binds a renewal's quote: computed by both sides. */
 struct renewal_binding {
     struct scope scope;

@@ -146,3 +146,15 @@ enum status launch_request_authenticate(const struct launch_request *request,
                                     bytes_view(&request->message.document),
                                     bytes_view(&request->message.signature), cust_sign, refusal);
 }
+
+struct digest vm_id_make(const struct digest *perimeter_id, struct view cust_sign,
+                         struct view nonce, const struct digest *image)
+{
+    struct scope scope = {.perimeter_id = *perimeter_id, .epoch = 0};
+    struct canonical canonical = canonical_begin("tccp-vm-id", &scope);
+
+    canonical_field(&canonical, cust_sign);
+    canonical_field(&canonical, nonce);
+    canonical_digest(&canonical, image);
+    return canonical_hash(&canonical);
+}

@@ -73,4 +73,9 @@ WARN_UNUSED enum status launch_request_authenticate(const struct launch_request 
                                                     const struct digest *vm, struct view nonce,
                                                     struct refusal *refusal);
 
+/* H(cust_sign | n_U | H(manifest)) under the perimeter, without the epoch: sealing a ticket again
+ * does not change the VM. */
+struct digest vm_id_make(const struct digest *perimeter_id, struct view cust_sign,
+                         struct view nonce, const struct digest *image);
+
 #endif

@@ -72,15 +72,3 @@ enum status ticket_parse(struct secret *plaintext, struct ticket *ret_ticket,
     *ret_ticket = TAKE(ticket);
     return STATUS_OK;
 }
-
-struct digest vm_id_make(const struct digest *perimeter_id, struct view cust_sign,
-                         struct view nonce, const struct digest *image)
-{
-    struct scope scope = {.perimeter_id = *perimeter_id, .epoch = 0};
-    struct canonical canonical = canonical_begin("tccp-vm-id", &scope);
-
-    canonical_field(&canonical, cust_sign);
-    canonical_field(&canonical, nonce);
-    canonical_digest(&canonical, image);
-    return canonical_hash(&canonical);
-}

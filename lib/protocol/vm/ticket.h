@@ -49,9 +49,4 @@ DEFINE_OWN_VALUE(ticket, ticket_free)
 WARN_UNUSED enum status ticket_parse(struct secret *plaintext, struct ticket *ret_ticket,
                                      struct refusal *refusal);
 
-/* H(cust_sign | n_U | H(manifest)) under the perimeter, without the epoch: sealing a ticket again
- * does not change the VM. */
-struct digest vm_id_make(const struct digest *perimeter_id, struct view cust_sign,
-                         struct view nonce, const struct digest *image);
-
 #endif
