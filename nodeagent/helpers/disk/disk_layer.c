@@ -573,6 +573,11 @@ bool disk_layer_has_begun(const struct disk_layer *layer)
     return layer->writer != 0;
 }
 
+uint64_t disk_layer_writer(const struct disk_layer *layer)
+{
+    return layer->writer;
+}
+
 enum status disk_layer_cut(struct disk_layer *layer, struct disk_state *ret_state)
 {
     if (!layer->is_closed) {

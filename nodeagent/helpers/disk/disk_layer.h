@@ -29,6 +29,8 @@ bool disk_layer_is_incoming(const struct disk_layer *layer);
 uint64_t disk_layer_present_limit(const struct disk_layer *layer);
 /* The store has begun to write, whether or not it was released since. */
 bool disk_layer_has_begun(const struct disk_layer *layer);
+/* The number of the writer as which it has begun, or 0. */
+uint64_t disk_layer_writer(const struct disk_layer *layer);
 /* Whether that writer may write now. */
 bool disk_layer_may_write(const struct disk_layer *layer);
 /* NULL until the files are open. A run may replace it. */

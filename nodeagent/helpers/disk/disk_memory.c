@@ -3,6 +3,7 @@
 #include "lib/base/arithmetic.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/fields.h"
+#include "lib/image/qcow2.h"
 #include "lib/protocol/disk/disk_layout.h"
 #include "nodeagent/helpers/disk/disk_clock.h"
 
@@ -77,7 +78,7 @@ static enum status head_read(struct disk_memory *memory, struct refusal *ret_ref
     uint8_t block[STORE_BLOCK_SIZE];
     enum status status;
 
-    if (memory->knows_head) {
+    if (memory->knows_head && memory->head_writer == disk_layer_writer(memory->layer)) {
         return STATUS_OK;
     }
     if (!store_of(memory)) {
@@ -91,6 +92,7 @@ static enum status head_read(struct disk_memory *memory, struct refusal *ret_ref
     TRY(status);
     TRY(memory_head_parse(VIEW_OF_ARRAY(block), &memory->head));
     memory->knows_head = true;
+    memory->head_writer = disk_layer_writer(memory->layer);
     return STATUS_OK;
 }
 
@@ -137,9 +139,6 @@ enum status disk_memory_erase(struct disk_memory *memory)
 
 static enum status drop(struct disk_memory *memory, struct refusal *ret_refusal)
 {
-    if (memory->capacity == 0) {
-        return STATUS_OK;
-    }
     disk_memory_cancel(memory);
     TRY(head_read(memory, ret_refusal));
     memory->is_erasing = memory->head.offset != 0;
@@ -287,15 +286,28 @@ static enum status load_step(struct disk_memory *memory)
 
 /* --- requests --- */
 
+/* The image's own header says how far it may reach, even if an order has named a smaller size. */
+static enum status offset_choose(const struct disk_memory *memory, uint64_t *ret_offset)
+{
+    uint8_t header[STORE_BLOCK_SIZE];
+    struct reader reader = reader_from(VIEW_OF_ARRAY(header), QCOW2_SIZE_OFFSET);
+    uint64_t image_end;
+
+    TRY(store_read(store_of(memory), DISK_IMAGE_OFFSET, header, sizeof header));
+    image_end = DISK_IMAGE_OFFSET + disk_layer_limit(min_u64(reader_u64(&reader), STORE_SIZE_MAX));
+    *ret_offset = whole_pieces(max_u64(image_end, disk_layer_present_limit(memory->layer)));
+    return *ret_offset + memory->capacity <= STORE_SIZE_MAX ? STATUS_OK : STATUS_TOO_LARGE;
+}
+
 static enum status save_begin(struct disk_memory *memory, int fd)
 {
-    const struct memory_head head = {
-        .offset = whole_pieces(disk_layer_present_limit(memory->layer)), .size = memory->capacity};
+    struct memory_head head = {.size = memory->capacity};
 
     if (memory->capacity == 0 || !disk_layer_may_write(memory->layer) ||
         memory->transfer.state != DISK_COPY_NONE) {
         return STATUS_NOT_READY;
     }
+    TRY(offset_choose(memory, &head.offset));
     TRY(disk_memory_erase(memory));
     TRY(head_write(memory, head));
     return transfer_begin(memory, fd, true);

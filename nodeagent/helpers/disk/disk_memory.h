@@ -9,6 +9,8 @@
  *   of times until the guest runs. The agent drops it before it lets the image grow.
  * - The head covers every block of the stream until that block is discarded. The image never grows
  *   into a range that the head covers, so erasing the stream cannot harm the guest's data.
+ * - The sizes of the disk and of the memory are the coordinator's word, so the rules above hold
+ *   whatever they are.
  * - A failure does not close QEMU's socket. QEMU could otherwise exit before the agent has learned
  *   the cause.
  */
@@ -30,8 +32,9 @@ WARN_UNUSED enum status memory_head_parse(struct view block, struct memory_head 
 struct disk_memory {
     struct disk_layer *layer;
     int file_fd;       /* one of the store's files, borrowed to ask for free space */
-    uint64_t capacity; /* bytes that a stream may have; 0: this disk never holds one */
+    uint64_t capacity; /* bytes that a stream may have; 0: none can be saved */
     struct memory_head head;
+    uint64_t head_writer; /* under which it was read; a new writer may have opened other files */
     bool knows_head, is_erasing, is_saving;
     uint64_t erase_at_ms;
 

@@ -723,3 +723,82 @@ LONG_TEST(what_was_flushed_is_there_when_xfs_is_cut_off_after_the_kill)
 {
     cuts_check(*state, "truncate -s 512M image && mkfs.xfs -q image");
 }
+
+/* --- saved memory, with sizes that the coordinator has made up --- */
+
+static const struct digest memory_label = {{7}};
+
+static enum status memory_ask(struct test_store *store, enum disk_request_kind kind, int fd)
+{
+    const struct disk_request request = {.kind = kind, .number = MIB, .label = memory_label};
+
+    disk_client_memory(store->client, &request, fd, test_store_on_answer, store);
+    return test_store_wait(store);
+}
+
+/* Returns the state in which the disk is closed. */
+static struct disk_state memory_save(struct test_store *store)
+{
+    int ends[2];
+
+    assert_ok(disk_socket_pair(ends));
+    assert_int_equal(write(ends[0], "memory", 6), 6);
+    (void)close(ends[0]);
+    assert_ok(memory_ask(store, DISK_REQUEST_MEMORY_RESERVE, -1));
+    assert_ok(memory_ask(store, DISK_REQUEST_MEMORY_SAVE, ends[1]));
+    (void)close(ends[1]);
+    do {
+        assert_ok(memory_ask(store, DISK_REQUEST_MEMORY_WATCH, -1));
+    } while (store->copy.state == DISK_COPY_UNDER_WAY);
+    assert_ok(memory_ask(store, DISK_REQUEST_MEMORY_SEAL, -1));
+    assert_ok(test_store_release(store));
+    return store->state;
+}
+
+TEST(too_small_a_size_does_not_put_saved_memory_into_the_image)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = begin(fixture);
+    const uint64_t false_limit = disk_layer_limit(16 * MIB);
+    struct disk_state closed;
+
+    assert_int_equal(fill(store, false_limit, BLOCK, 1), 0);
+    assert_ok(test_store_release(store));
+    closed = store->state;
+    assert_int_equal(test_store_end(store), 0);
+    test_store_start(store, &fixture->loop);
+    assert_ok(test_store_setup(store, fixture->folder, 16 * MIB, &closed));
+    test_store_greet(store);
+    assert_ok(test_store_run(store, closed, 2, 16 * MIB));
+    (void)memory_save(store);
+    assert_block(store, false_limit, 1);
+}
+
+TEST(a_run_voids_saved_memory_even_if_no_room_is_reserved_for_any)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = begin(fixture);
+    const struct disk_state saved = memory_save(store);
+
+    assert_ok(reopen(fixture, saved));
+    assert_ok(memory_ask(store, DISK_REQUEST_MEMORY_FIND, -1));
+    assert_ok(test_store_run(store, saved, 2, SIZE));
+    assert_ok(test_store_release(store));
+    assert_ok(reopen(fixture, store->state));
+    assert_status(memory_ask(store, DISK_REQUEST_MEMORY_FIND, -1), STATUS_NOT_FOUND);
+}
+
+TEST(a_new_writer_voids_memory_that_another_has_saved_meanwhile)
+{
+    struct fixture *fixture = *state;
+    struct test_store *store = begin(fixture), *other = &fixture->other;
+
+    assert_ok(test_store_release(store));
+    test_store_start(other, &fixture->loop);
+    assert_ok(test_store_setup(other, fixture->folder, SIZE, &store->state));
+    assert_ok(test_store_run(other, store->state, 2, SIZE));
+    assert_ok(test_store_run(store, memory_save(other), 3, SIZE));
+    assert_ok(test_store_release(store));
+    assert_ok(reopen(fixture, store->state));
+    assert_status(memory_ask(store, DISK_REQUEST_MEMORY_FIND, -1), STATUS_NOT_FOUND);
+}
