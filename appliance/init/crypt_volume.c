@@ -66,9 +66,9 @@ bool crypt_volume_unmount(struct crypt_volume *volume)
 
 static bool file_system_mount(struct crypt_volume *volume)
 {
-    volume->is_mounted =
-        mount(VOLUME_DEVICE, HOST_VOLUME_DIRECTORY, "ext4",
-              MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOATIME, "errors=remount-ro") == 0;
+    volume->is_mounted = mount(VOLUME_DEVICE, HOST_VOLUME_DIRECTORY, "ext4",
+                               MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOSYMFOLLOW | MS_NOATIME,
+                               "errors=remount-ro") == 0;
     return volume->is_mounted;
 }
 

@@ -4,6 +4,9 @@
  *
  * The file system is never repaired. Its checksums depend on a UUID that the operator does not
  * know, and fsck would give a replayed block a valid one.
+ *
+ * Whoever has the seed and the drive can write any file system. Its symbolic links are never
+ * followed, because one into /proc would make the agent copy a guest's memory as if it were a file.
  */
 #ifndef TCCP_APPLIANCE_CRYPT_VOLUME_H
 #define TCCP_APPLIANCE_CRYPT_VOLUME_H

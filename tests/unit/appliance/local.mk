@@ -8,6 +8,7 @@ tests_unit_appliance_test_dhcp_client_LDADD = $(LINK_TEST) $(LINK_HOST)
 tests_unit_appliance_test_drive_set_LDADD = $(LINK_INIT) $(LINK_TEST)
 tests_unit_appliance_test_host_network_LDADD = $(LINK_TEST) $(LINK_HOST)
 tests_unit_appliance_test_image_pin_LDADD = $(LINK_APPLIANCE) $(LINK_TEST)
+tests_unit_appliance_test_init_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=mount,--wrap=mapper_load
 tests_unit_appliance_test_init_LDADD = $(LINK_INIT) $(LINK_TEST)
 tests_unit_appliance_test_iommu_LDADD = $(LINK_INIT) $(LINK_TEST)
 tests_unit_appliance_test_memory_reset_LDADD = $(LINK_INIT) $(LINK_TEST)

@@ -1,11 +1,13 @@
 /* The parts of init that need no booted host. tests/hosts/closed_*.bats cover the rest. */
 #include "appliance/init/efi_boot.h"
+#include "appliance/init/mapper.h"
 #include "appliance/init/requests.h"
 #include "lib/appliance/volume.h"
 #include "tests/support/base/test.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -45,6 +47,33 @@ TEST(tccp_host_reaches_neither_the_volume_nor_the_seed)
         assert_status(ask(&host, SERVICE_ADMIN, requests[i], VIEW_OF_ARRAY(key)), STATUS_DENIED);
     }
     assert_status(ask(&host, SERVICE_MAIN, INIT_WIPE, (struct view){0}), STATUS_DENIED);
+}
+
+static unsigned long mount_flags;
+
+__typeof__(mount) __wrap_mount;
+__typeof__(mapper_load) __wrap_mapper_load;
+
+int __wrap_mount(UNUSED const char *device, UNUSED const char *path, UNUSED const char *type,
+                 unsigned long flags, UNUSED const void *options)
+{
+    mount_flags = flags;
+    return -1;
+}
+
+bool __wrap_mapper_load(UNUSED int control, UNUSED const char *name, UNUSED uint64_t size,
+                        UNUSED const char *target, UNUSED const char *format, ...)
+{
+    return true;
+}
+
+TEST(the_volume_supplies_no_program_device_or_symbolic_link)
+{
+    const unsigned long wanted = MS_NOEXEC | MS_NOSUID | MS_NODEV | MS_NOSYMFOLLOW;
+
+    assert_string_equal(crypt_volume_mount(&(struct crypt_volume){0}, VIEW_OF_ARRAY(key), false),
+                        "mounting its file system");
+    assert_int_equal(mount_flags & wanted, wanted);
 }
 
 TEST(a_volume_with_a_label_is_never_formatted)
