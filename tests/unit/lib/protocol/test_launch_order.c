@@ -1,5 +1,9 @@
 #include "tests/support/vm/vm.h"
 
+#include "lib/protocol/share/share_keys.h"
+
+#include <stdlib.h>
+
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 
 static const uint8_t node_name[] = "\x00\x0b the name of a node's EK......";
@@ -268,4 +272,234 @@ TEST(an_order_says_what_was_put_into_it)
     assert_string_equal(order.image_location, "/srv/images");
     assert_int_equal(order.manifest.memory_size, vm->manifest.memory_size);
     assert_null(memmem(bytes.data, bytes.size, vm->key, sizeof vm->key));
+}
+
+/* --- orders with the customer's request --- */
+
+static const uint8_t made_up_key[VM_KEY_SIZE] = "the coordinator has made this up";
+static const char passphrase[VM_PASSPHRASE_SIZE] = "of the image";
+
+/* What a leader puts into an order, and what the node has made of it. It points into itself. */
+struct launch {
+    struct bytes request;
+    struct secret part, share; /* The part is the whole key if there is no share. */
+    struct disk_order disk;
+    struct guest_order guest;
+    struct order_content content;
+
+    struct launch_order order;
+    struct vm_secret secret;
+    struct launch_policy policy;
+    struct refusal refusal;
+};
+
+static void launch_free(struct launch *launch)
+{
+    bytes_free(&launch->request);
+    secret_free(&launch->part);
+    secret_free(&launch->share);
+    launch_order_free(&launch->order);
+    vm_secret_free(&launch->secret);
+}
+DEFINE_OWN_VALUE(launch, launch_free)
+
+static void launch_make(const struct vm_fixture *vm, bool has_share, struct launch *launch)
+{
+    const struct guest_secrets secrets = {.vm = vm->vm,
+                                          .nonce = VIEW_OF_ARRAY(vm->nonce),
+                                          .key = VIEW_OF_ARRAY(vm->key),
+                                          .image_key = VIEW_OF_ARRAY(passphrase),
+                                          .boot_data = view_string("boot data"),
+                                          .owner_count = 1,
+                                          .owners = {vm->cust_public}};
+    struct launch_policy closed = vm->policy;
+    OWN(bytes) struct bytes policy = {0};
+    OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
+
+    ASSERT(setup);
+    launch->disk.size = 1 << 30;
+    *setup = (struct guest_setup){.allow = "none", .disk_size = 1 << 30, .disk_lasts = true};
+    assert_ok(
+        guest_setup_seal(setup, &secrets, &vm->scope, &(struct guest_entropy){.envelopes = {{1}}}));
+    if (has_share) {
+        closed.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+        assert_ok(launch_policy_build(&closed, &policy));
+        assert_ok(share_seal(
+            setup, &secrets,
+            &(struct share_offer){vm->scope.perimeter_id, vm->peer_public, bytes_view(&policy)},
+            vm_entropy));
+    }
+    assert_ok(share_derive(secrets.key, &vm->vm, &launch->share));
+    assert_ok(share_ticket_key(setup, secrets.key, &vm->vm, &launch->part));
+    assert_ok(launch_request_make(
+        &(struct launch_request_content){"web", bytes_view(&vm->manifest_bytes),
+                                         bytes_view(&vm->manifest_signature), view_string("ticket"),
+                                         "/srv/images", setup},
+        &vm->scope, &vm->by_customer, &launch->request));
+    launch->guest = (struct guest_order){.request = bytes_view(&launch->request),
+                                         .allow = "none",
+                                         .disk = &launch->disk,
+                                         .version = GUEST_VERSION_LATEST};
+    launch->content = content_of(vm);
+    launch->content.key = secret_view(&launch->part);
+    launch->content.guest = &launch->guest;
+}
+
+static enum status launch_open(const struct vm_fixture *vm, struct launch *launch)
+{
+    const struct order_expectation expectation = expectation_of(vm);
+    OWN(bytes) struct bytes bytes = order_of(vm, &launch->content);
+
+    launch_order_free(&launch->order);
+    vm_secret_free(&launch->secret);
+    TRY(launch_order_check(bytes_view(&bytes), &expectation, &launch->order, &launch->refusal));
+    return launch_order_open(&launch->order, &vm->scope, 0, vm->tk_kem, &launch->secret,
+                             &launch->policy, &launch->refusal);
+}
+
+static enum status launch_join(struct launch *launch, struct view share)
+{
+    return launch_order_join(&launch->order, share, &launch->secret, &launch->refusal);
+}
+
+/* Another VM of the same customer and the same image. It borrows from the first. */
+static struct vm_fixture sibling_of(const struct vm_fixture *vm)
+{
+    struct vm_fixture sibling = *vm;
+
+    sibling.nonce[0] ^= 1;
+    sibling.key[0] ^= 1;
+    sibling.vm = vm_id_make(&vm->scope.perimeter_id, public_key_spki(vm->cust_public),
+                            VIEW_OF_ARRAY(sibling.nonce), &vm->image);
+    return sibling;
+}
+
+TEST(a_made_up_key_is_refused_whatever_the_order_is_for)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(launch) struct launch launch = {0};
+
+    launch_make(vm, false, &launch);
+    for (enum order_purpose purpose = ORDER_LAUNCH; purpose <= ORDER_MIGRATE; purpose++) {
+        launch.content.header.purpose = purpose;
+        launch.content.header.migration = purpose == ORDER_MIGRATE;
+        launch.content.key = VIEW_OF_ARRAY(made_up_key);
+        assert_refused(launch_open(vm, &launch), launch.refusal, REFUSAL_ORDER);
+        launch.content.key = VIEW_OF_ARRAY(vm->key);
+        assert_ok(launch_open(vm, &launch));
+        assert_true(view_equal(launch.secret.key, VIEW_OF_ARRAY(vm->key)));
+    }
+}
+
+/* The signature of such a request holds for every VM of that customer and image. */
+TEST(the_request_and_key_of_a_sibling_without_a_share_are_refused)
+{
+    const struct vm_fixture *vm = *state, sibling = sibling_of(vm);
+    OWN(launch) struct launch launch = {0};
+
+    launch_make(&sibling, false, &launch);
+    assert_ok(launch_open(vm, &launch));
+    launch.content.header.vm = vm->vm;
+    assert_refused(launch_open(vm, &launch), launch.refusal, REFUSAL_NOT_AUTHORIZED);
+    launch.content.nonce = VIEW_OF_ARRAY(vm->nonce);
+    assert_refused(launch_open(vm, &launch), launch.refusal, REFUSAL_ORDER);
+}
+
+TEST(a_vm_with_a_share_has_no_key_until_the_right_share_is_joined)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(launch) struct launch launch = {0};
+    const struct view false_shares[] = {VIEW_OF_ARRAY(made_up_key), view_string("short"), {0}};
+
+    launch_make(vm, true, &launch);
+    assert_ok(launch_open(vm, &launch));
+    for (size_t i = 0; i < ARRAY_SIZE(false_shares); i++) {
+        assert_status(launch_join(&launch, false_shares[i]), STATUS_UNTRUSTED);
+        assert_int_equal(launch.secret.key.size, 0);
+    }
+    assert_ok(launch_join(&launch, secret_view(&launch.share)));
+    assert_true(view_equal(launch.secret.key, VIEW_OF_ARRAY(vm->key)));
+}
+
+TEST(a_false_part_does_not_join_with_the_true_share)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(launch) struct launch launch = {0};
+
+    launch_make(vm, true, &launch);
+    launch.content.key = VIEW_OF_ARRAY(made_up_key);
+    assert_ok(launch_open(vm, &launch));
+    assert_status(launch_join(&launch, secret_view(&launch.share)), STATUS_UNTRUSTED);
+    assert_int_equal(launch.secret.key.size, 0);
+}
+
+TEST(two_parts_that_fit_each_other_are_not_enough)
+{
+    const struct vm_fixture *vm = *state;
+    struct vm_fixture forged = *vm;
+    OWN(launch) struct launch launch = {0}, forgery = {0};
+
+    memcpy(forged.key, made_up_key, sizeof forged.key);
+    launch_make(vm, true, &launch);
+    launch_make(&forged, true, &forgery);
+    launch.content.key = secret_view(&forgery.part);
+    assert_ok(launch_open(vm, &launch));
+    assert_status(launch_join(&launch, secret_view(&forgery.share)), STATUS_UNTRUSTED);
+    assert_int_equal(launch.secret.key.size, 0);
+}
+
+TEST(only_a_vm_without_a_share_can_be_given_an_older_format)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(launch) struct launch shared = {0}, plain = {0};
+
+    launch_make(vm, true, &shared);
+    launch_make(vm, false, &plain);
+    for (unsigned format = GUEST_VERSION_SETUP; format < FEATURE_KEY_SHARE; format++) {
+        shared.guest.version = plain.guest.version = format;
+        assert_refused(launch_open(vm, &shared), shared.refusal, REFUSAL_ORDER);
+        assert_ok(launch_open(vm, &plain));
+    }
+    shared.guest.version = FEATURE_KEY_SHARE;
+    assert_ok(launch_open(vm, &shared));
+}
+
+TEST(a_vm_with_a_share_runs_under_the_signed_policy_and_not_the_sealed_one)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(launch) struct launch shared = {0}, plain = {0};
+    OWN(bytes) struct bytes lax = {0};
+
+    assert_ok(launch_policy_build(
+        &(struct launch_policy){.on_lost_lease = ON_LOST_LEASE_PAUSE, .after_ms = 60000}, &lax));
+    launch_make(vm, true, &shared);
+    launch_make(vm, false, &plain);
+    shared.content.policy = plain.content.policy = bytes_view(&lax);
+    assert_ok(launch_open(vm, &shared));
+    assert_ok(launch_open(vm, &plain));
+    assert_true(shared.policy.needs_host_profile && shared.policy.rule_count == 2);
+    assert_true(!plain.policy.needs_host_profile && plain.policy.rule_count == 0);
+}
+
+TEST(a_rescue_boot_needs_the_whole_key_and_not_the_coordinators_part)
+{
+    const struct vm_fixture *vm = *state;
+    OWN(launch) struct launch launch = {0};
+    OWN(bytes) struct bytes forged = {0}, genuine = {0};
+    const uint8_t nonce[AEAD_NONCE_SIZE] = {1};
+    const struct rescue_boot_content boot = {vm->vm, content_of(vm).header.start_generation,
+                                             bytes_view(&vm->manifest_bytes), "/srv/rescue",
+                                             VIEW_OF_ARRAY(passphrase)};
+
+    launch_make(vm, true, &launch);
+    assert_ok(rescue_boot_make(&boot, secret_view(&launch.part), nonce, &forged));
+    assert_ok(rescue_boot_make(&boot, VIEW_OF_ARRAY(vm->key), nonce, &genuine));
+    launch.guest.rescue = bytes_view(&forged);
+    assert_ok(launch_open(vm, &launch));
+    assert_refused(launch_join(&launch, secret_view(&launch.share)), launch.refusal,
+                   REFUSAL_NOT_AUTHORIZED);
+    assert_int_equal(launch.secret.key.size, 0);
+    launch.guest.rescue = bytes_view(&genuine);
+    assert_ok(launch_open(vm, &launch));
+    assert_ok(launch_join(&launch, secret_view(&launch.share)));
 }
