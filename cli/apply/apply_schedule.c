@@ -1,5 +1,6 @@
 #include "cli/apply/apply_schedule.h"
 
+#include "lib/client/backup/bucket_choice.h"
 #include "lib/client/backup/vm_extras.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
@@ -18,8 +19,8 @@ static bool is_same_bucket(const struct owned_vm *vm, const Tccp__VmBackupPlan *
     OWN(backup_destination) struct backup_destination actual = {.ca = {0}};
 
     return plan &&
-           backup_destination_open(protobuf_view(plan->destination), vm->secret.key, &vm->id,
-                                   &actual) == STATUS_OK &&
+           bucket_open(vm, (struct view){0}, protobuf_view(plan->destination), &actual) ==
+               STATUS_OK &&
            strcmp(actual.store.url, wanted->store.url) == 0 &&
            strcmp(actual.store.region, wanted->store.region) == 0 &&
            image_store_has_same_login(&actual.store, &wanted->store) &&

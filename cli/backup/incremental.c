@@ -288,6 +288,11 @@ static enum exit_code list_run(struct cli *cli)
     for (size_t i = 0; i < command.catalog.count; i++) {
         CLI_TRY(entry_add(&command.catalog, i, list));
     }
+    if (command.catalog.status && command.catalog.status->vm_backups->running_s != 0 &&
+        *command.catalog.status->vm_backups->waits_for) {
+        client_alert(&cli->client, "backup-waiting", "the next backup is waiting: %s",
+                     command.catalog.status->vm_backups->waits_for);
+    }
     if (command.catalog.vm.status && command.catalog.vm.status->backup_overdue) {
         client_alert(&cli->client, "backup-overdue",
                      "the next backup is overdue: `tccpctl vm backup schedule %s` says why",
@@ -313,7 +318,7 @@ static struct value *chain_value(const struct catalog_command *command)
     }
     value_set_string(object, "backup", backup_name_of(manifest->time_s).text);
     value_set_time(object, "taken_at", backup_manifest_taken_at_s(manifest));
-    value_set_string(object, "name", manifest->name);
+    value_set_string(object, "name", command->chain.spec.settings.name);
     value_set_hex(object, "vm", digest_view(&command->catalog.maker->id));
     value_set(object, "second_disks", disks);
     value_set_number(object, "chain", command->chain.count);

@@ -12,6 +12,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup_in_place.c %D%/backup/backup_in_place.h \
 	%D%/backup/backup_key_search.c %D%/backup/backup_key_search.h \
 	%D%/backup/backup_rescue.c \
+	%D%/backup/backup_spec.c %D%/backup/backup_spec.h \
 	%D%/backup/backup_source.c %D%/backup/backup_source.h \
 	%D%/backup/backup_catalog.c %D%/backup/backup_catalog.h \
 	%D%/backup/backup_deletion.c %D%/backup/backup_deletion.h \

@@ -24,6 +24,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/audit/audit_verifier.c %D%/audit/audit_verifier.h \
 	%D%/disk/backup_description.c %D%/disk/backup_description.h \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
+	%D%/disk/backup_keys.c %D%/disk/backup_keys.h \
 	%D%/disk/backup_layout.c %D%/disk/backup_layout.h \
 	%D%/disk/backup_lineage.c %D%/disk/backup_lineage.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \

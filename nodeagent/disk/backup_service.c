@@ -2,9 +2,11 @@
  * Runs the steps of incremental backups that the leader orders (proto/vm_backup.proto).
  *
  * Invariant: the logins and the keys come with each order, and are kept only as long as the job.
+ * A job that needs a key share is admitted, but occupies no thread until it has its layer keys.
  */
 #include "lib/base/message.h"
 #include "lib/crypto/hpke.h"
+#include "lib/protocol/disk/backup_keys.h"
 #include "lib/protocol/wire/sealing.h"
 #include "nodeagent/disk/disk_internal.h"
 #include "nodeagent/image/backup_upload.h"
@@ -13,6 +15,8 @@ struct backup_job {
     struct disk_job job;
     Tccp__VmBackupOrder *order;
     struct secret keys;
+    struct backup_keys parts; /* These two are only for the wait for a key share. */
+    struct share_hold *hold;
     struct backup_upload upload;
 };
 
@@ -40,12 +44,47 @@ static bool backup_lasts(void *job)
 static enum status keys_open(struct backup_job *backup)
 {
     OWN(bytes) struct bytes info = {0};
+    OWN(secret) struct secret plaintext = {0};
     struct registrant_identity identity;
 
     TRY(uplink_identity(backup->job.uplink, &identity));
     TRY(sealing_info(SEALING_BACKUP, &identity.scope, &info));
-    return hpke_open(identity.tk_kem, bytes_view(&info), protobuf_view(backup->order->vm),
-                     protobuf_view(backup->order->sealed_keys), &backup->keys);
+    TRY(hpke_open(identity.tk_kem, bytes_view(&info), protobuf_view(backup->order->vm),
+                  protobuf_view(backup->order->sealed_keys), &plaintext));
+    if (backup->order->request.len > 0) {
+        return backup_keys_read(backup->order, &identity.scope.perimeter_id, &plaintext,
+                                &backup->parts);
+    }
+    backup->keys = TAKE(plaintext);
+    return STATUS_OK;
+}
+
+/* Starts the job if this is the VM's share. The job keeps neither that nor K_VM. */
+static bool share_try(void *argument, struct view share)
+{
+    struct backup_job *backup = argument;
+
+    if (backup_keys_join(&backup->parts, share) != STATUS_OK) {
+        return false;
+    }
+    /* The job reports a failure. */
+    (void)!backup_keys_derive(&backup->parts, backup->order, &backup->keys, backup->upload.origins);
+    backup_keys_free(&backup->parts);
+    share_hold_free(TAKE(backup->hold));
+    transfer_watch_set_reason(&backup->upload.watch, "");
+    (void)disk_job_run(&backup->job);
+    return true;
+}
+
+static void share_await(struct backup_job *backup, struct shares *shares)
+{
+    const struct digest vm = backup->parts.vm;
+
+    if (!share_try(backup, shares_find(shares, &vm))) {
+        transfer_watch_set_reason(&backup->upload.watch,
+                                  "its node needs the VM's key share, which tccp-share releases");
+        backup->hold = share_hold_new(shares, &vm, backup->parts.request.guest, share_try, backup);
+    }
 }
 
 static enum status backup_work(struct disk_job *job)
@@ -65,6 +104,7 @@ static void backup_report(struct disk_job *job, enum disk_job_outcome outcome)
     struct backup_job *backup = (struct backup_job *)job;
     const struct wait_reason reason = transfer_watch_reason(&backup->upload.watch);
     Tccp__VmBackupArchive archives[DISK_SLOT_COUNT], *pointers[DISK_SLOT_COUNT];
+    Tccp__VmBackupBlob origins[DISK_SLOT_COUNT];
     Tccp__VmBackupReport report = TCCP__VM_BACKUP_REPORT__INIT;
 
     report.vm = backup->order->vm;
@@ -95,6 +135,9 @@ static void backup_report(struct disk_job *job, enum disk_job_outcome outcome)
         archives[i].stored_size = result->progress.done;
         archives[i].digest = protobuf_data(digest_view(&result->digest));
         archives[i].next_since = result->next_since;
+        origins[i] = backup_upload_origin(&backup->upload, i);
+        origins[i].location = protobuf_string("");
+        archives[i].origin = origins[i].size > 0 ? &origins[i] : NULL;
         pointers[report.n_archives++] = &archives[i];
     }
     report.archives = pointers;
@@ -118,6 +161,11 @@ static void backup_release(struct disk_job *job)
 
     image_store_wipe(&backup->upload.watch.store);
     secret_free(&backup->keys);
+    share_hold_free(backup->hold);
+    backup_keys_free(&backup->parts);
+    for (size_t i = 0; i < ARRAY_SIZE(backup->upload.origins); i++) {
+        disk_origin_free(&backup->upload.origins[i]);
+    }
     backup_order_cleanup(&backup->order);
 }
 
@@ -172,8 +220,10 @@ void disk_service_order_backup(struct disk_service *service, struct view payload
         return;
     }
     /* Only this thread may use the node's key. The job reports a failure. */
-    if (backup->order->sealed_keys.len > 0) {
-        (void)keys_open(backup);
+    if (backup->order->sealed_keys.len > 0 && keys_open(backup) == STATUS_OK &&
+        backup->order->request.len > 0) {
+        share_await(backup, service->config.shares);
+    } else {
+        (void)disk_job_run(&backup->job);
     }
-    (void)disk_job_run(&backup->job);
 }

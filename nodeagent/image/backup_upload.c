@@ -302,6 +302,17 @@ static enum status blob_upload(struct backup_upload *upload, const Tccp__VmBacku
     return file_put(upload, fd_reopen(fd, O_RDONLY), blob_expected(message).name, ret_refusal);
 }
 
+Tccp__VmBackupBlob backup_upload_origin(const struct backup_upload *upload, size_t index)
+{
+    const struct disk_origin *origin = &upload->origins[index];
+    Tccp__VmBackupBlob blob = TCCP__VM_BACKUP_BLOB__INIT;
+
+    blob.digest = protobuf_data(digest_view(&origin->blob.digest));
+    blob.size = origin->blob.size;
+    blob.location = protobuf_string(origin->location);
+    return blob;
+}
+
 /* --- steps --- */
 
 static enum status base_refuse(struct backup_upload *upload, uint64_t time_s,
@@ -317,15 +328,24 @@ static enum status base_refuse(struct backup_upload *upload, uint64_t time_s,
 static enum status upload_prepare(struct backup_upload *upload, struct refusal *ret_refusal)
 {
     const Tccp__VmBackupOrder *order = upload->order;
-    struct fetch_expected entries[2 + BACKUP_BLOB_COUNT_MAX] = {0};
-    size_t count = 0, missing;
+    Tccp__VmBackupBlob blobs[BACKUP_BLOB_COUNT_MAX + DISK_SLOT_COUNT];
+    struct fetch_expected entries[2 + ARRAY_SIZE(blobs)] = {0};
+    size_t count = 0, blob_count = 0, missing;
 
     for (; count < order->n_bases; count++) {
         (void)snprintf(entries[count].name, sizeof entries[count].name, "%s",
                        manifest_name(order->bases[count]).text);
     }
     for (size_t i = 0; i < order->n_blobs; i++) {
-        entries[count++] = blob_expected(order->blobs[i]);
+        blobs[blob_count++] = *order->blobs[i];
+    }
+    for (size_t i = 0; i < order->n_disks; i++) {
+        if (upload->origins[i].blob.size > 0) {
+            blobs[blob_count++] = backup_upload_origin(upload, i);
+        }
+    }
+    for (size_t i = 0; i < blob_count; i++) {
+        entries[count++] = blob_expected(&blobs[i]);
     }
     for (size_t at = 0; at < count; at++) {
         TRY(missing_find(upload, entries + at, count - at, &missing, ret_refusal));
@@ -334,7 +354,7 @@ static enum status upload_prepare(struct backup_upload *upload, struct refusal *
             return base_refuse(upload, order->bases[at], ret_refusal);
         }
         if (at < count) {
-            TRY(blob_upload(upload, order->blobs[at - order->n_bases], ret_refusal));
+            TRY(blob_upload(upload, &blobs[at - order->n_bases], ret_refusal));
         }
     }
     return STATUS_OK;

@@ -24,7 +24,9 @@ struct backup_upload {
     const Tccp__VmBackupOrder *order; /* backup_order_is_valid() */
     const struct storage *storage;    /* of all the disks; NULL if the node lacks it */
     struct view keys;                 /* STORE_KEY_SIZE bytes for each disk, or empty */
-    bool (*lasts)(void *argument);    /* Asked a few times a second; false ends the step. */
+    /* Those that the leader cannot open. They are uploaded like the order's blobs. */
+    struct disk_origin origins[DISK_SLOT_COUNT];
+    bool (*lasts)(void *argument); /* Asked a few times a second; false ends the step. */
     void *argument;
     struct disk_copying *copying;            /* These two are for a restore. */
     const atomic_uint_least64_t *ordered_ms; /* when its order last came */
@@ -43,6 +45,8 @@ struct backup_upload {
 /* STATUS_CLOSED: lasts() has ended it. A refusal's detail is for the VM's owners. */
 WARN_UNUSED enum status backup_upload_run(struct backup_upload *upload,
                                           struct refusal *ret_refusal);
+/* Describes one of its origins. The result points into the upload. */
+Tccp__VmBackupBlob backup_upload_origin(const struct backup_upload *upload, size_t index);
 /* Downloads a file of the VM's directory, of at most `size_max` bytes, into memory. */
 WARN_UNUSED enum status backup_upload_get(struct backup_upload *upload, const char *name,
                                           size_t size_max, int *ret_fd,

@@ -2,6 +2,8 @@
 
 #include "lib/base/message.h"
 #include "lib/client/backup/backup_schedule.h"
+#include "lib/client/backup/backup_spec.h"
+#include "lib/client/backup/bucket_choice.h"
 #include "lib/protocol/vm/rekey.h"
 
 #include <stdio.h>
@@ -109,19 +111,19 @@ static bool is_suspect(const struct backup_catalog *catalog, const struct backup
 
 /* The manifest's keys are not authenticated yet, but the lineage is. */
 static enum status predecessor_open(struct backup_catalog *catalog,
-                                    const struct backup_maker *maker, struct view file)
+                                    const struct backup_maker *maker)
 {
+    const struct backup_lineage *lineage = &catalog->directories.lineage;
+    const struct disk_keys keys = catalog->keys;
     struct owned_vm *vm = &catalog->predecessor;
     struct owner_list initial;
     struct refusal refusal;
-    struct disk_keys keys;
-    struct view box;
 
     owned_vm_free(vm);
     *vm = (struct owned_vm){.id = maker->id, .name = vm->request.name};
-    TRY(backup_manifest_split(file, &keys, &box));
     TRY(vm_secret_make((struct view){maker->nonce, VM_NONCE_SIZE},
-                       (struct view){maker->key, VM_KEY_SIZE}, (struct view){0}, &vm->secret));
+                       VIEW_OF_ARRAY(lineage->vm_keys[maker - lineage->at]), (struct view){0},
+                       &vm->secret));
     TRY(launch_request_parse(keys.request, &vm->request, &refusal));
     TRY(launch_request_authenticate(&vm->request, &keys.scope, &vm->id, vm->secret.nonce,
                                     &refusal));
@@ -146,7 +148,7 @@ enum status backup_catalog_read(struct backup_catalog *catalog, uint64_t time_s,
     struct backup_directories *directories = &catalog->directories;
     const struct backup_maker *maker =
         backup_lineage_find(&directories->lineage, directories->path.text);
-    struct view file;
+    struct view file, box;
 
     if (catalog->manifest_file.size == 0) {
         TRY(bytes_new(BACKUP_MANIFEST_SIZE_MAX, &catalog->manifest_file));
@@ -154,12 +156,33 @@ enum status backup_catalog_read(struct backup_catalog *catalog, uint64_t time_s,
     TRY(backup_location_read(&directories->location, manifest_path(catalog, time_s).text,
                              &catalog->manifest_file, &file, ret_refusal));
     catalog->maker = maker == directories->lineage.at ? &catalog->vm : &catalog->predecessor;
-    if (!maker ||
-        (catalog->maker != &catalog->vm && predecessor_open(catalog, maker, file) != STATUS_OK)) {
+    if (!maker || backup_manifest_split(file, &catalog->keys, &box) != STATUS_OK ||
+        (catalog->maker != &catalog->vm && predecessor_open(catalog, maker) != STATUS_OK)) {
         return STATUS_UNTRUSTED;
     }
     return backup_manifest_open(file, (struct view){maker->key, VM_KEY_SIZE}, &maker->id, time_s,
                                 ret_manifest);
+}
+
+/* A successor without a share inherits only T, because the coordinator can read its lineage. */
+enum exit_code backup_catalog_unlock(struct backup_catalog *catalog)
+{
+    struct owned_vm *vm = &catalog->predecessor;
+    struct refusal refusal;
+
+    if (catalog->maker != vm ||
+        guest_setup_check_key(vm->request.guest, &vm->id, vm->secret.key) == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    vm_secret_free(&vm->secret);
+    vm->owner = catalog->query->identity;
+    if (owned_vm_open_secret(vm, &vm->scope, catalog->keys.owner_list, &refusal) == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    refusal = refusal_make(REFUSAL_NOT_AUTHORIZED,
+                           "its VM had a key share, and a later VM without one has no key for it");
+    return client_refuse_with(catalog->client, "open the backup", &refusal,
+                              "use the --identity of an administrator of that time");
 }
 
 enum exit_code backup_catalog_load(struct backup_catalog *catalog, uint64_t time_s,
@@ -313,9 +336,9 @@ static enum exit_code planned_open(struct backup_catalog *catalog)
 
 static enum exit_code lineage_open(struct backup_catalog *catalog, struct view box)
 {
-    return client_check(catalog->client, "open the keys of the VM's predecessors",
-                        backup_lineage_open(box, &catalog->vm.id, &catalog->vm.secret,
-                                            &catalog->directories.lineage));
+    return client_check(
+        catalog->client, "open the keys of the VM's predecessors",
+        backup_lineage_open(box, owned_vm_holder(&catalog->vm), &catalog->directories.lineage));
 }
 
 static enum exit_code lineage_find(struct backup_catalog *catalog)
@@ -328,8 +351,11 @@ static enum exit_code lineage_find(struct backup_catalog *catalog)
         CLIENT_TRY(backup_directories_enter(&catalog->directories, catalog->entries[i].place));
         if (backup_catalog_read(catalog, catalog->entries[i].time_s, &manifest, &refusal) ==
             STATUS_OK) {
+            struct vm_settings settings = {.name = ""};
+
             ASSERT(manifest);
-            catalog->newest_name = phrase_of("%s", manifest->name);
+            (void)!backup_spec_settings(catalog->maker, &catalog->keys, manifest, &settings);
+            catalog->newest_name = phrase_of("%s", settings.name);
             return lineage_open(catalog, protobuf_view(manifest->predecessors));
         }
     }

@@ -23,10 +23,11 @@ struct backup_catalog {
     size_t count;
     struct backup_entry *entries; /* the oldest first */
     const struct owned_vm *maker; /* of the manifest that was read last: `vm` or `predecessor` */
+    struct disk_keys keys;        /* of that manifest; they are not authenticated */
     struct phrase newest_name;    /* of the VM, in its newest manifest */
+    Tccp__AdminResponse *status;  /* of its backups; NULL if it does not exist */
 
     /* The rest is internal. */
-    Tccp__AdminResponse *status;
     struct owned_vm predecessor;
     struct bytes keys_file, manifest_file; /* `vm` and `predecessor` may point into them. */
 };
@@ -46,6 +47,8 @@ WARN_UNUSED enum status backup_catalog_read(struct backup_catalog *catalog, uint
 /* The same with a report. */
 enum exit_code backup_catalog_load(struct backup_catalog *catalog, uint64_t time_s,
                                    Tccp__VmBackupManifest **ret_manifest);
+/* Makes sure that `maker` has its K_VM, which the disks need and the manifests do not. */
+enum exit_code backup_catalog_unlock(struct backup_catalog *catalog);
 /* Enters the directory of a backup, or with 0 of the newest, and loads its manifest. */
 enum exit_code backup_catalog_select(struct backup_catalog *catalog, uint64_t time_s,
                                      Tccp__VmBackupManifest **ret_manifest);

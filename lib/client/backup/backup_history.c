@@ -3,6 +3,7 @@
 #include "lib/base/message.h"
 #include "lib/client/backup/backup_directories.h"
 #include "lib/client/backup/backup_schedule.h"
+#include "lib/client/backup/bucket_choice.h"
 #include "lib/client/vm/owner_memory.h"
 #include "lib/crypto/entropy.h"
 
@@ -11,10 +12,7 @@ enum { PLACES_LEVEL = 9 };
 static enum status destination_open(const struct owned_vm *vm, const Tccp__VmBackups *status,
                                     struct view box, struct backup_destination *ret_destination)
 {
-    OWN(backup_lineage) struct backup_lineage lineage = {0};
-
-    TRY(backup_lineage_open(protobuf_view(status->predecessors), &vm->id, &vm->secret, &lineage));
-    return backup_lineage_open_destination(&lineage, box, ret_destination);
+    return bucket_open(vm, protobuf_view(status->predecessors), box, ret_destination);
 }
 
 static bool has_places(struct client_session *session)
@@ -234,8 +232,8 @@ enum exit_code backup_history_share_keys(const struct owned_vm *vm, const Tccp__
     CLIENT_TRY(client_check(vm->client, "open the destination of the backups",
                             destination_open(vm, status, box, &bucket)));
     CLIENT_TRY(client_check(vm->client, "open the history of the backups",
-                            backup_lineage_open(protobuf_view(status->predecessors), &vm->id,
-                                                &vm->secret, &found.lineage)));
+                            backup_lineage_open(protobuf_view(status->predecessors),
+                                                owned_vm_holder(vm), &found.lineage)));
     CLIENT_TRY(backup_location_open_bucket(vm->client, &bucket, &found.location));
     CLIENT_TRY(backup_directories_search(&found));
     for (size_t i = 0; i < found.count; i++) {
@@ -257,16 +255,14 @@ static enum status heritage_build(const struct owned_vm *old, const Tccp__VmBack
     OWN(backup_lineage) struct backup_lineage lineage = {0};
     OWN(bytes) struct bytes predecessors = {0};
     OWN(bytes) struct bytes box = {0};
-    uint8_t nonces[2][AEAD_NONCE_SIZE];
+    uint8_t nonce[AEAD_NONCE_SIZE];
 
-    entropy_fill(nonces, sizeof nonces);
-    TRY(backup_lineage_open(protobuf_view(status->predecessors), &old->id, &old->secret, &lineage));
-    TRY(backup_lineage_seal(&lineage, successor->secret.key, &successor->id, nonces[0],
-                            &predecessors));
+    entropy_fill(nonce, sizeof nonce);
+    TRY(backup_lineage_open(protobuf_view(status->predecessors), owned_vm_holder(old), &lineage));
+    TRY(backup_lineage_seal(&lineage, owned_vm_holder(successor), nonce, &predecessors));
     if (former.size > 0) {
         TRY(backup_lineage_open_destination(&lineage, former, &destination));
-        TRY(backup_destination_seal(&destination, successor->secret.key, &successor->id, nonces[1],
-                                    &box));
+        TRY(bucket_seal(successor, &destination, &box));
     }
     writer_view(&writer, digest_view(&former_digest));
     writer_sized16(&writer, bytes_view(&predecessors));

@@ -71,7 +71,7 @@ enum exit_code backup_plan_open(struct client_session *session, const struct own
     OWN(backup_lineage) struct backup_lineage lineage = {0};
 
     CLIENT_TRY(client_check(session_context(session), "open the destination of the backups",
-                            backup_lineage_open((struct view){0}, &vm->id, &vm->secret, &lineage)));
+                            backup_lineage_open((struct view){0}, owned_vm_holder(vm), &lineage)));
     return backup_sealed_open(session, &lineage, protobuf_view(status->plan->destination),
                               location);
 }

@@ -157,13 +157,13 @@ enum status backup_sources_add_data(struct backup_sources *sources, const struct
                                     const struct disk_keys *keys)
 {
     struct backup_source *source = source_add(sources, (struct listed_disk){.name = keys->name});
-    OWN(secret) struct secret box_key = {0};
 
     source->id = keys->disk;
-    TRY(vm_box_key(vm->secret.key, BOX_DISK_KEY, &vm->id, &box_key));
-    TRY(disk_key_box_open(secret_view(&box_key), &keys->disk, keys->name, keys->origin,
-                          keys->key_box, &source->key));
-    return disk_origin_open(keys->origin, secret_view(&source->key), &keys->disk, &source->origin);
+    /* The boot disk has no key box, so nothing would authenticate its name as a data disk. */
+    if (digest_equal(&keys->disk, &vm->id)) {
+        return STATUS_UNTRUSTED;
+    }
+    return disk_keys_open(keys, vm->secret.key, &source->key, &source->origin);
 }
 
 /* --- what they began as --- */

@@ -1,6 +1,27 @@
 #include "lib/client/backup/bucket_choice.h"
 
 #include "lib/crypto/entropy.h"
+#include "lib/protocol/share/share_keys.h"
+
+enum status bucket_seal(const struct owned_vm *vm, const struct backup_destination *destination,
+                        struct bytes *ret_box)
+{
+    OWN(secret) struct secret key = {0};
+    uint8_t nonce[AEAD_NONCE_SIZE];
+
+    entropy_fill(nonce, sizeof nonce);
+    TRY(share_ticket_key(vm->request.guest, vm->secret.key, &vm->id, &key));
+    return backup_destination_seal(destination, secret_view(&key), &vm->id, nonce, ret_box);
+}
+
+enum status bucket_open(const struct owned_vm *vm, struct view predecessors, struct view box,
+                        struct backup_destination *ret_destination)
+{
+    OWN(backup_lineage) struct backup_lineage lineage = {0};
+
+    TRY(backup_lineage_open(predecessors, owned_vm_holder(vm), &lineage));
+    return backup_lineage_open_destination(&lineage, box, ret_destination);
+}
 
 void bucket_versions_report(struct backup_location *location)
 {
@@ -80,7 +101,6 @@ enum exit_code bucket_choose(const struct client_context *client, const struct o
 {
     OWN(backup_destination) struct backup_destination destination = {.ca = {0}};
     OWN(backup_location) struct backup_location location = {.directory = NULL};
-    uint8_t nonce[AEAD_NONCE_SIZE];
 
     CLIENT_TRY(backup_destination_load(client, options, &destination));
     if (!*destination.store.login || *destination.store.token) {
@@ -95,8 +115,5 @@ enum exit_code bucket_choose(const struct client_context *client, const struct o
             "without HTTPS, anybody on the network can use the login or change its requests");
     }
     *ret_place = sha256(view_string(destination.store.url));
-    entropy_fill(nonce, sizeof nonce);
-    return client_check(
-        client, "seal the bucket's login",
-        backup_destination_seal(&destination, vm->secret.key, &vm->id, nonce, ret_box));
+    return client_check(client, "seal the bucket's login", bucket_seal(vm, &destination, ret_box));
 }

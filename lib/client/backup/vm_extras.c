@@ -2,6 +2,7 @@
 
 #include "lib/base/time_text.h"
 #include "lib/client/backup/backup_schedule.h"
+#include "lib/client/backup/bucket_choice.h"
 #include "lib/client/disk/owner_change.h"
 #include "lib/client/vm/owned_labels.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
@@ -36,7 +37,7 @@ static enum exit_code schedule_read(struct client_session *session, const struct
     schedule->bucket = bucket;
     return client_check(
         session_context(session), "open the destination of the backups",
-        backup_destination_open(protobuf_view(plan->destination), vm->secret.key, &vm->id, bucket));
+        bucket_open(vm, (struct view){0}, protobuf_view(plan->destination), bucket));
 }
 
 enum exit_code vm_extras_read(struct client_session *session, const struct owned_vm *vm,

@@ -9,8 +9,8 @@ static bool may_sign_labels(const struct owned_vm *vm, const struct signed_label
            digest_equal(&document->digest, &vm->owners.table.labels);
 }
 
-static enum status document_verify(const struct owned_vm *vm, ProtobufCBinaryData bytes,
-                                   struct vm_labels *ret_labels, struct refusal *refusal)
+enum status owned_labels_verify_document(const struct owned_vm *vm, ProtobufCBinaryData bytes,
+                                         struct vm_labels *ret_labels, struct refusal *refusal)
 {
     struct signed_labels document;
 
@@ -30,7 +30,7 @@ static enum status document_verify(const struct owned_vm *vm, ProtobufCBinaryDat
 enum status owned_labels_verify(const struct owned_vm *vm, struct vm_labels *ret_labels,
                                 struct refusal *refusal)
 {
-    return document_verify(vm, vm->status->signed_labels, ret_labels, refusal);
+    return owned_labels_verify_document(vm, vm->status->signed_labels, ret_labels, refusal);
 }
 
 struct digest owned_labels_digest(const struct owned_vm *vm)
@@ -61,7 +61,7 @@ bool owned_labels_hold(const struct owned_vm *vm, ProtobufCBinaryData document)
 {
     struct vm_labels labels;
 
-    return document_verify(vm, document, &labels, NULL) == STATUS_OK;
+    return owned_labels_verify_document(vm, document, &labels, NULL) == STATUS_OK;
 }
 
 enum exit_code owned_labels_require_level(struct client_session *session)

@@ -12,7 +12,12 @@
 /* The VM's labels, if one of its owners has signed them. Reports nothing. */
 WARN_UNUSED enum status owned_labels_verify(const struct owned_vm *vm, struct vm_labels *ret_labels,
                                             struct refusal *refusal);
-/* The same, but a failure is reported. */
+/* The same for a document from elsewhere, which may be empty. */
+WARN_UNUSED enum status owned_labels_verify_document(const struct owned_vm *vm,
+                                                     ProtobufCBinaryData bytes,
+                                                     struct vm_labels *ret_labels,
+                                                     struct refusal *refusal);
+/* Like owned_labels_verify(), but a failure is reported. */
 enum exit_code owned_labels_read(const struct client_context *client, const struct owned_vm *vm,
                                  struct vm_labels *ret_labels);
 /* The digest for which the next owner list can vouch. */

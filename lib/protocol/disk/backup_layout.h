@@ -13,6 +13,7 @@
  * Invariants:
  * - The manifest is written last and removed first, so a backup that has one is complete.
  * - Only `keys` is read before anything is authenticated. It leads an owner to K_VM.
+ * - Manifests and destinations are sealed under share_ticket_key(), because the leader needs them.
  */
 #ifndef TCCP_PROTOCOL_BACKUP_LAYOUT_H
 #define TCCP_PROTOCOL_BACKUP_LAYOUT_H
@@ -21,6 +22,7 @@
 #include "lib/protocol/image/image_store.h"
 #include "lib/protocol/types/backup_plan.h"
 #include "lib/protocol/types/protocol_text.h"
+#include "lib/protocol/vm/policy_change.h"
 
 #include "proto/vm_backup.pb-c.h"
 
@@ -29,7 +31,7 @@
 #define BACKUP_STORE_DIRECTORY "backups"
 
 enum {
-    BACKUP_MANIFEST_SIZE_MAX = DISK_KEYS_SIZE_MAX + 32 * 1024,
+    BACKUP_MANIFEST_SIZE_MAX = DISK_KEYS_SIZE_MAX + POLICY_CHANGE_SIZE_MAX + 36 * 1024,
     BACKUP_ORDER_SIZE_MAX = BACKUP_MANIFEST_SIZE_MAX + 64 * 1024,
     BACKUP_REPORT_SIZE_MAX = 4096,
     BACKUP_BLOB_COUNT_MAX = 4 + SECOND_DISK_COUNT_MAX, /* disk, kernel, initrd and profile */
@@ -74,7 +76,7 @@ struct backup_destination {
 void backup_destination_free(struct backup_destination *destination);
 DEFINE_OWN_VALUE(backup_destination, backup_destination_free)
 
-/* key: K_VM. nonce: fresh. */
+/* The nonce must be fresh. */
 WARN_UNUSED enum status backup_destination_seal(const struct backup_destination *destination,
                                                 struct view key, const struct digest *vm,
                                                 const uint8_t nonce[AEAD_NONCE_SIZE],

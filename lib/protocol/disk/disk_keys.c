@@ -62,3 +62,17 @@ enum status disk_keys_parse(struct view file, struct disk_keys *ret_keys)
     *ret_keys = keys;
     return STATUS_OK;
 }
+
+enum status disk_keys_open(const struct disk_keys *keys, struct view vm_key,
+                           struct secret *ret_disk_key, struct disk_origin *ret_origin)
+{
+    OWN(secret) struct secret box_key = {0};
+
+    if (digest_equal(&keys->disk, &keys->vm)) {
+        return vm_disk_key(vm_key, &keys->vm, ret_disk_key);
+    }
+    TRY(vm_box_key(vm_key, BOX_DISK_KEY, &keys->vm, &box_key));
+    TRY(disk_key_box_open(secret_view(&box_key), &keys->disk, keys->name, keys->origin,
+                          keys->key_box, ret_disk_key));
+    return disk_origin_open(keys->origin, secret_view(ret_disk_key), &keys->disk, ret_origin);
+}

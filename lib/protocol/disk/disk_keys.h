@@ -12,6 +12,7 @@
 #ifndef TCCP_PROTOCOL_DISK_KEYS_H
 #define TCCP_PROTOCOL_DISK_KEYS_H
 
+#include "lib/protocol/disk/disk_origin.h"
 #include "lib/protocol/disk/second_disk_order.h"
 
 #define DISK_KEYS_FILE "keys"
@@ -35,5 +36,9 @@ struct disk_keys {
 WARN_UNUSED enum status disk_keys_build(const struct disk_keys *keys, struct bytes *ret_file);
 /* The views point into the file. STATUS_MALFORMED. */
 WARN_UNUSED enum status disk_keys_parse(struct view file, struct disk_keys *ret_keys);
+/* Opens the disk's own key, and a data disk's origin. It reads only the ids, the name and the two
+ * boxes. The caller frees the results in either case. STATUS_UNTRUSTED, STATUS_MALFORMED. */
+WARN_UNUSED enum status disk_keys_open(const struct disk_keys *keys, struct view vm_key,
+                                       struct secret *ret_disk_key, struct disk_origin *ret_origin);
 
 #endif

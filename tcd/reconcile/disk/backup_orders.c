@@ -12,6 +12,8 @@
 struct order_draft {
     const struct vm *vm;
     struct launch_request request;
+    uint64_t epoch; /* of the request */
+    bool has_share;
     struct ticket ticket;
     struct backup_destination destination;
     struct image_store image_store;
@@ -58,24 +60,26 @@ struct object_path backup_orders_directory(const struct vm *vm)
     return backup_place_directory(&place);
 }
 
-enum status backup_orders_open_place(const struct store_logins *logins, const struct vm *vm,
-                                     const struct vm_secret *secret,
-                                     const struct backup_place *place,
-                                     struct backup_destination *ret_destination,
-                                     struct refusal *ret_refusal)
+/* Finds the URL and the login of one of the VM's places. */
+static enum status place_open(const struct store_logins *logins, const struct backup_place *place,
+                              struct order_draft *draft, struct refusal *ret_refusal)
 {
+    const struct lineage_holder vm = {&draft->vm->id, draft->request.guest,
+                                      draft->ticket.secret.nonce, draft->ticket.secret.key};
+    struct backup_destination *destination = &draft->destination;
     OWN(backup_lineage) struct backup_lineage lineage = {0};
 
     if (place->destination.size > 0) {
-        TRY(backup_lineage_open(bytes_view(&vm->backups.predecessors), &vm->id, secret, &lineage));
+        TRY(backup_lineage_open_by_ticket(bytes_view(&draft->vm->backups.predecessors), vm,
+                                          &lineage));
         return backup_lineage_open_destination(&lineage, bytes_view(&place->destination),
-                                               ret_destination) == STATUS_OK
+                                               destination) == STATUS_OK
                    ? STATUS_OK
                    : refuse(ret_refusal, REFUSAL_MALFORMED,
                             "the VM's key does not open its destination: set that again");
     }
-    TRY(store_logins_of_customer(logins, &place->id, &ret_destination->store, ret_refusal));
-    return *ret_destination->store.login
+    TRY(store_logins_of_customer(logins, &place->id, &destination->store, ret_refusal));
+    return *destination->store.login
                ? STATUS_OK
                : refuse(ret_refusal, REFUSAL_IMAGE_STORE,
                         "the leader has no login to an image store for the key %s",
@@ -129,18 +133,16 @@ static void blob_add(struct order_draft *draft, const struct digest *digest, uin
 static enum status origin_add(struct order_draft *draft, const struct disk *disk,
                               struct disk_origin *origin)
 {
-    OWN(secret) struct secret box_key = {0};
+    const struct disk_keys keys = key_release_disk_keys(disk);
     OWN(secret) struct secret key = {0};
 
-    TRY(vm_box_key(draft->ticket.secret.key, BOX_DISK_KEY, &draft->vm->id, &box_key));
-    TRY(disk_key_box_open(secret_view(&box_key), &disk->id, disk->name.text,
-                          bytes_view(&disk->origin), bytes_view(&disk->key_box), &key));
-    TRY(disk_origin_open(bytes_view(&disk->origin), secret_view(&key), &disk->id, origin));
+    TRY(disk_keys_open(&keys, draft->ticket.secret.key, &key, origin));
     blob_add(draft, &origin->blob.digest, origin->blob.size, origin->location);
     return STATUS_OK;
 }
 
-static enum status blobs_describe(struct order_draft *draft)
+/* With a share, only the node can open the origins, and it reports them with the archives. */
+static enum status blobs_describe(const struct backup_step *step, struct order_draft *draft)
 {
     const struct attempt_disks disks = vm_backups_disks(draft->vm);
     const struct image_manifest *image = &draft->request.manifest;
@@ -151,7 +153,9 @@ static enum status blobs_describe(struct order_draft *draft)
     blob_add(draft, &image->initrd.digest, image->initrd.size, location);
     blob_add(draft, profile_of(draft), 0, location);
     for (unsigned i = 0; i < disks.count; i++) {
-        if (disks.at[i].disk->origin.size > 0) {
+        if (draft->has_share && disks.at[i].disk->origin.size > 0) {
+            blob_add(draft, &step->archives[i].origin.digest, step->archives[i].origin.size, "");
+        } else if (disks.at[i].disk->origin.size > 0) {
             TRY(origin_add(draft, disks.at[i].disk, &draft->origins[i]));
         }
     }
@@ -169,13 +173,13 @@ static unsigned chain_start(const struct vm_backups *backups)
     return start;
 }
 
-static enum status upload_describe(const struct store_logins *logins, struct view sealed_keys,
-                                   struct order_draft *draft)
+static enum status upload_describe(const struct store_logins *logins,
+                                   const struct backup_step *step, struct order_draft *draft)
 {
     const struct attempt_disks disks = vm_backups_disks(draft->vm);
     const struct vm_backups *backups = &draft->vm->backups;
 
-    TRY(blobs_describe(draft));
+    TRY(blobs_describe(step, draft));
     for (unsigned i = 0; i < disks.count; i++) {
         const struct attempt_disk *disk = &disks.at[i];
         Tccp__VmBackupSource *source = draft->disk_list[i] = &draft->disks[i];
@@ -187,10 +191,18 @@ static enum status upload_describe(const struct store_logins *logins, struct vie
         source->sequence = disk->snapshot->state.sequence;
         source->state = disk_state_to_message(&disk->snapshot->state, &draft->states[i]);
         source->name = protobuf_string(disk->disk->name.text);
+        if (draft->has_share) {
+            source->key_box = protobuf_data(bytes_view(&disk->disk->key_box));
+            source->origin = protobuf_data(bytes_view(&disk->disk->origin));
+        }
     }
-    draft->order.sealed_keys = protobuf_data(sealed_keys);
+    if (draft->has_share) {
+        draft->order.request = protobuf_data(bytes_view(&draft->vm->request));
+        draft->order.epoch = draft->epoch;
+    }
+    draft->order.sealed_keys = protobuf_data(step->sealed_keys);
     /* With keys, the last step checks all of the chain instead. */
-    if (backups->base_count > 0 && sealed_keys.size == 0) {
+    if (backups->base_count > 0 && step->sealed_keys.size == 0) {
         draft->bases[0] = backups->kept[chain_start(backups)].time_s;
         draft->bases[1] = backups->kept[backups->kept_count - 1].time_s;
         draft->order.n_bases = ARRAY_SIZE(draft->bases);
@@ -235,7 +247,7 @@ static enum status chain_describe(const struct backup_step *step, struct order_d
     }
     stored_add(draft, step->time_s, size);
     draft->order.chain = draft->chain_list;
-    return blobs_describe(draft);
+    return blobs_describe(step, draft);
 }
 
 /* --- the manifest --- */
@@ -288,12 +300,11 @@ static enum status manifest_make(const struct registry *registry, const struct b
 {
     const struct vm *vm = step->vm;
     const struct attempt_disks disks = vm_backups_disks(vm);
-    const struct disk_keys keys = {
-        .scope = {registry_perimeter(registry)->id, registry_vm_epoch(registry, vm)},
-        .vm = vm->id,
-        .disk = vm->id,
-        .request = bytes_view(&vm->request),
-        .owner_list = bytes_view(&vm->disk.owners.list)};
+    const struct disk_keys keys = {.scope = {registry_perimeter(registry)->id, draft->epoch},
+                                   .vm = vm->id,
+                                   .disk = vm->id,
+                                   .request = bytes_view(&vm->request),
+                                   .owner_list = bytes_view(&vm->disk.owners.list)};
     Tccp__VmBackupManifest manifest = TCCP__VM_BACKUP_MANIFEST__INIT;
     struct listed_backup_disk rooms[DISK_SLOT_COUNT];
     Tccp__VmBackupDisk *disk_list[DISK_SLOT_COUNT];
@@ -326,6 +337,11 @@ static enum status manifest_make(const struct registry *registry, const struct b
     }
     manifest.disks = disk_list;
     manifest.predecessors = protobuf_data(bytes_view(&vm->backups.predecessors));
+    if (draft->has_share) {
+        manifest.policy_change = protobuf_data(bytes_view(&vm->policy_change));
+        manifest.signed_labels = protobuf_data(bytes_view(&vm->labels));
+        manifest.kernel_profile_mac = message_optional_digest(&vm->health.profile.mac);
+    }
     entropy_fill(nonce, sizeof nonce);
     TRY(backup_manifest_seal(&manifest, &keys, draft->ticket.secret.key, nonce, &draft->manifest));
     draft->order.manifest = protobuf_data(bytes_view(&draft->manifest));
@@ -347,17 +363,18 @@ enum status backup_orders_build(const struct reconcile_context *context,
     if (key_release_open_ticket(keys, step->vm, &draft.request, &draft.ticket) != STATUS_OK) {
         return refuse(ret_refusal, REFUSAL_TICKET, "the coordinator cannot open the VM's ticket");
     }
-    TRY(backup_orders_open_place(logins, step->vm, &draft.ticket.secret, &place, &draft.destination,
-                                 ret_refusal));
+    TRY(place_open(logins, &place, &draft, ret_refusal));
     draft.order.vm = protobuf_data(digest_view(&step->vm->id));
     draft.order.time_s = step->time_s;
     draft.order.step = step->kind;
+    draft.epoch = registry_vm_epoch(context_registry(context), step->vm);
+    draft.has_share = guest_setup_has_share(draft.request.guest);
     draft.order.store = image_store_to_message(&draft.destination.store, &draft.store_message);
     draft.order.store->ca = protobuf_data(bytes_view(&draft.destination.ca));
     draft.order.is_image_store = place.destination.size == 0;
     draft.order.directory = draft.directory.text;
     if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD) {
-        TRY(upload_describe(logins, step->sealed_keys, &draft));
+        TRY(upload_describe(logins, step, &draft));
     } else if (step->kind == TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_FINISH) {
         TRY(manifest_make(context_registry(context), step, &draft));
         TRY(step->is_authenticated ? chain_describe(step, &draft) : STATUS_OK);

@@ -2,7 +2,8 @@
  * Builds the orders for the steps of an incremental backup, and its manifest. It keeps no state.
  *
  * Invariants:
- * - K_VM opens the owner's destination and seals the manifest here, and is in no order.
+ * - The ticket's key opens the owner's destination and seals the manifest here. An order holds keys
+ *   only as key_release_for_backup() has sealed them.
  * - A node gets the login for the destination only with an order for this VM.
  * - Without a destination of the owner's, the login is that of the customer whom the plan names.
  */
@@ -18,6 +19,7 @@ struct backup_archive {
     uint32_t part_count;
     uint64_t stored_size, next_since;
     struct digest digest;
+    struct image_blob origin;
 };
 
 struct backup_step {
@@ -33,13 +35,6 @@ struct backup_step {
 struct object_path backup_place_directory(const struct backup_place *place);
 /* The same for the VM's present place. */
 struct object_path backup_orders_directory(const struct vm *vm);
-/* Finds the URL and the login of one of the VM's places. The caller frees them in either case. */
-WARN_UNUSED enum status backup_orders_open_place(const struct store_logins *logins,
-                                                 const struct vm *vm,
-                                                 const struct vm_secret *secret,
-                                                 const struct backup_place *place,
-                                                 struct backup_destination *ret_destination,
-                                                 struct refusal *ret_refusal);
 /* The result holds a login, so the caller wipes it. A refusal's detail is for the VM's owners. */
 WARN_UNUSED enum status backup_orders_build(const struct reconcile_context *context,
                                             const struct key_release *keys,

@@ -335,6 +335,13 @@ struct storage_report disk_commands_read_backup_report(const Tccp__VmBackupRepor
                                                      .next_since = archive->next_since};
         is_valid = message_digest(archive->digest, &report.archives[i].digest) &&
                    archive->next_since <= INT64_MAX;
+        if (is_valid && archive->origin) {
+            struct image_blob *origin = &report.archives[i].origin;
+
+            origin->size = archive->origin->size;
+            is_valid = message_digest(archive->origin->digest, &origin->digest) &&
+                       image_blob_is_valid(origin);
+        }
     }
     report.archive_count = is_valid ? message->n_archives : 0;
     if (message->is_done) {

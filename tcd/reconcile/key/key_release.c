@@ -455,42 +455,54 @@ enum status key_release_open_ticket(const struct key_release *keys, const struct
 
 /* --- the keys of the disks, for a backup --- */
 
-static enum status layer_key_of(const struct disk *disk, struct view vm_key, uint8_t *ret_key)
+struct disk_keys key_release_disk_keys(const struct disk *disk)
 {
-    OWN(secret) struct secret box_key = {0};
-    OWN(secret) struct secret disk_key = {0};
-    OWN(secret) struct secret layer_key = {0};
+    struct disk_keys keys = {.vm = disk->vm->id,
+                             .disk = disk->id,
+                             .key_box = bytes_view(&disk->key_box),
+                             .origin = bytes_view(&disk->origin)};
 
-    if (disk->is_data) {
-        TRY(vm_box_key(vm_key, BOX_DISK_KEY, &disk->vm->id, &box_key));
-        TRY(disk_key_box_open(secret_view(&box_key), &disk->id, disk->name.text,
-                              bytes_view(&disk->origin), bytes_view(&disk->key_box), &disk_key));
-    } else {
-        TRY(vm_disk_key(vm_key, &disk->id, &disk_key));
+    (void)snprintf(keys.name, sizeof keys.name, "%.*s", SECOND_DISK_NAME_LENGTH_MAX,
+                   disk->name.text);
+    return keys;
+}
+
+static enum status layer_keys_derive(const struct vm *vm, struct view vm_key,
+                                     struct secret *ret_keys)
+{
+    const struct attempt_disks disks = vm_backups_disks(vm);
+
+    TRY(secret_new((size_t)disks.count * SHA256_SIZE, ret_keys));
+    for (size_t i = 0; i < disks.count; i++) {
+        const struct disk_keys disk = key_release_disk_keys(disks.at[i].disk);
+        OWN(secret) struct secret disk_key = {0}, layer_key = {0};
+        OWN(disk_origin) struct disk_origin origin = {.location = ""};
+
+        TRY(disk_keys_open(&disk, vm_key, &disk_key, &origin));
+        TRY(disk_layer_key(secret_view(&disk_key), &layer_key));
+        memcpy(ret_keys->data + i * SHA256_SIZE, layer_key.data, layer_key.size);
     }
-    TRY(disk_layer_key(secret_view(&disk_key), &layer_key));
-    memcpy(ret_key, layer_key.data, layer_key.size);
     return STATUS_OK;
 }
 
-static enum status layer_keys_seal(const struct key_release *keys, const struct vm *vm,
-                                   const struct node *node, struct view vm_key,
-                                   struct bytes *ret_sealed)
+/* With a share, the node gets the ticket's part of the key, and derives the layer keys itself. */
+static enum status backup_keys_seal(const struct release *release, const struct vm *vm,
+                                    const struct node *node, const struct vm_secret *ticket,
+                                    struct bytes *ret_sealed)
 {
-    const struct attempt_disks disks = vm_backups_disks(vm);
-    OWN(secret) struct secret layer_keys = {0};
+    OWN(vm_secret) struct vm_secret keys = {0};
     OWN(secret) struct secret entropy = {0};
     OWN(bytes) struct bytes info = {0};
 
-    TRY(secret_new((size_t)disks.count * SHA256_SIZE, &layer_keys));
-    for (size_t i = 0; i < disks.count; i++) {
-        TRY(layer_key_of(disks.at[i].disk, vm_key, layer_keys.data + i * SHA256_SIZE));
-    }
+    TRY(guest_setup_has_share(release->request.guest)
+            ? vm_secret_make(ticket->nonce, ticket->key, (struct view){0}, &keys)
+            : layer_keys_derive(vm, ticket->key, &keys.plaintext));
     TRY(secret_new(HPKE_ENTROPY_SIZE, &entropy));
     entropy_fill(entropy.data, entropy.size);
-    TRY(sealing_info(SEALING_BACKUP, authority_scope(keys->context->keyring->authority), &info));
+    TRY(sealing_info(SEALING_BACKUP, authority_scope(release->keys->context->keyring->authority),
+                     &info));
     return hpke_seal(VIEW_OF_ARRAY(node->registration.tk_kem), bytes_view(&info),
-                     digest_view(&vm->id), secret_view(&layer_keys), entropy.data, ret_sealed);
+                     digest_view(&vm->id), secret_view(&keys.plaintext), entropy.data, ret_sealed);
 }
 
 enum status key_release_for_backup(struct key_release *keys, const struct vm *vm,
@@ -519,7 +531,7 @@ enum status key_release_for_backup(struct key_release *keys, const struct vm *vm
     }
     TRY(change_verify(&release, vm, &ticket, &change, ret_refusal));
     TRY(check_owners_policy(&release, node, &ticket, &change, ret_refusal));
-    return layer_keys_seal(keys, vm, node, ticket.secret.key, ret_sealed);
+    return backup_keys_seal(&release, vm, node, &ticket.secret, ret_sealed);
 }
 
 /* --- the last order, and repeating it --- */

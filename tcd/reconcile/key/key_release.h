@@ -15,6 +15,7 @@
 #define TCCP_TCD_KEY_RELEASE_H
 
 #include "lib/crypto/x509_vtpm.h"
+#include "lib/protocol/disk/disk_keys.h"
 #include "lib/protocol/order/launch_order.h"
 #include "lib/protocol/order/launch_proof.h"
 #include "lib/protocol/vm/ticket.h"
@@ -66,9 +67,11 @@ void key_release_try_ticket(const struct key_release *keys, const struct vm *vm,
 WARN_UNUSED enum status key_release_open_ticket(const struct key_release *keys, const struct vm *vm,
                                                 const struct launch_request *request,
                                                 struct ticket *ret_ticket);
-/* Seals the layer keys of the disks in the VM's backup attempt to the node. Call it only after a
- * majority has confirmed this leader. It refuses unless the state has released them to that node.
- */
+/* Describes a disk of a VM for disk_keys_open(). The result points into the disk. */
+struct disk_keys key_release_disk_keys(const struct disk *disk);
+/* Seals the layer keys of the disks in the VM's backup attempt to the node, or with a share the
+ * ticket's part of K_VM. Call it only after a majority has confirmed this leader. It refuses unless
+ * the state has released them to that node. */
 WARN_UNUSED enum status key_release_for_backup(struct key_release *keys, const struct vm *vm,
                                                const struct node *node, struct bytes *ret_sealed,
                                                struct refusal *ret_refusal);
