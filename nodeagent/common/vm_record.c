@@ -5,6 +5,11 @@
 /* Where a step leads, one more than the state; 0: it is not one of that state's. */
 #define TO(state) (1 + (state))
 static const uint8_t moves[RECORD_STATE_COUNT][RECORD_STEP_COUNT] = {
+    [RECORD_AWAITING_KEY] =
+        {
+            [RECORD_KEYED] = TO(RECORD_FETCHING),
+            [RECORD_END] = TO(RECORD_ENDING),
+        },
     [RECORD_FETCHING] =
         {
             [RECORD_FETCHED] = TO(RECORD_STARTING),
@@ -67,7 +72,7 @@ const char *record_state_name(enum record_state state)
         [RECORD_GRANTING] = "granting",   [RECORD_RUNNING] = "running",
         [RECORD_INCOMING] = "incoming",   [RECORD_LOADED] = "loaded",
         [RECORD_LEAVING] = "leaving",     [RECORD_ENDING] = "ending",
-        [RECORD_OVER] = "over",
+        [RECORD_OVER] = "over",           [RECORD_AWAITING_KEY] = "awaiting-key",
     };
 
     ASSERT(state < RECORD_STATE_COUNT);
@@ -77,7 +82,7 @@ const char *record_state_name(enum record_state state)
 struct vm_record record_new(const struct digest *vm, uint64_t generation, uint64_t registration)
 {
     return (struct vm_record){.vm = *vm,
-                              .state = RECORD_FETCHING,
+                              .state = RECORD_AWAITING_KEY,
                               .generation = generation,
                               .registration = registration};
 }
@@ -168,6 +173,7 @@ enum grant_answer record_take_grant(const struct vm_record *record, uint64_t gen
         return GRANT_IGNORE;
     }
     switch (record->state) {
+    case RECORD_AWAITING_KEY:
     case RECORD_FETCHING:
     case RECORD_STARTING:
     case RECORD_ATTACHING:

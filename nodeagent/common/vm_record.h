@@ -12,6 +12,9 @@
  *     ATTACHING --> INCOMING --loaded--> LOADED --decided--> PREPARED
  *     RUNNING --> LEAVING --kept--> RUNNING, or --frozen--> PREPARED
  *
+ * Before FETCHING, a new VM is AWAITING_KEY. That lasts until the customer's share comes, if it has
+ * one.
+ *
  * A VM that an earlier agent started begins as PREPARED: it runs, or is stopped, but this agent has
  * no grant for it yet. OVER is kept for a while, so that its end can be told again.
  */
@@ -22,11 +25,12 @@
 #include "lib/protocol/order/launch_order.h"
 
 enum record_state {
-    RECORD_FETCHING,  /* its image is copied, its overlay and its cards are made */
-    RECORD_STARTING,  /* the launcher starts QEMU */
-    RECORD_ATTACHING, /* QEMU gets its disk */
-    RECORD_PREPARED,  /* waits for a grant */
-    RECORD_GRANTING,  /* the launcher gets the grant, then QEMU is told to go on */
+    RECORD_AWAITING_KEY, /* nothing has been made for it yet */
+    RECORD_FETCHING,     /* its image is copied, its overlay and its cards are made */
+    RECORD_STARTING,     /* the launcher starts QEMU */
+    RECORD_ATTACHING,    /* QEMU gets its disk */
+    RECORD_PREPARED,     /* waits for a grant */
+    RECORD_GRANTING,     /* the launcher gets the grant, then QEMU is told to go on */
     RECORD_RUNNING,
     RECORD_INCOMING, /* QEMU waits for the state of a migration, or loads it */
     RECORD_LOADED,   /* all of it is here and frozen; whose the VM is has not been decided */
@@ -38,6 +42,7 @@ enum record_state {
 const char *record_state_name(enum record_state state);
 
 enum record_step {
+    RECORD_KEYED,
     RECORD_FETCHED,
     RECORD_STARTED,
     RECORD_ATTACHED,

@@ -76,11 +76,11 @@ static bool share_try(void *argument, struct view share)
     return true;
 }
 
-static void share_await(struct backup_job *backup, struct shares *shares)
+static void share_await(struct backup_job *backup, struct node_shares *shares)
 {
     const struct digest vm = backup->parts.vm;
 
-    if (!share_try(backup, shares_find(shares, &vm))) {
+    if (!share_try(backup, node_shares_find(shares, &vm))) {
         transfer_watch_set_reason(&backup->upload.watch,
                                   "its node needs the VM's key share, which tccp-share releases");
         backup->hold = share_hold_new(shares, &vm, backup->parts.request.guest, share_try, backup);

@@ -416,7 +416,7 @@ static void wanted_follow(struct disk_set *set)
             image_job_cancel(disk->fetch); /* An origin may take hours to come. */
         }
     }
-    for (unsigned i = 0; set->storage && i < set->wanted.count; i++) {
+    for (unsigned i = 0; set->storage && set->box_key.size > 0 && i < set->wanted.count; i++) {
         const struct second_disk_order *order = &set->wanted.at[i];
 
         if (!digest_is_zero(&order->id) && order->closing == 0 && !disk_set_find(set, &order->id) &&

@@ -24,7 +24,7 @@ struct disk_service;
 struct disk_service_config {
     struct uv_loop_s *loop;
     const struct uplink *uplink;
-    struct shares *shares;
+    struct node_shares *shares;
     struct worker *worker; /* opens the files of a migration; see disk_service_stop() */
     const struct storage *local_storage, *shared_storage;
     const char *storage_name, *export_folder;

@@ -217,7 +217,9 @@ enum status disk_set_order(struct disk_set *set, const struct launch_order *orde
     bytes_free(&set->request);
     TRY(signed_message_pack(&order->guest->request.message, &set->request));
     disk_set_keep_owner_list(set, bytes_view(&order->guest->owner_list));
-    TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
+    if (key.size > 0) {
+        TRY(vm_box_key(key, BOX_DISK_KEY, &set->record->vm, &set->box_key));
+    }
     set->is_shared = ordered->storage[0] != '\0';
     set->storage = disk_service_storage(set->service, ordered->storage);
     if (set->record->is_whole) {

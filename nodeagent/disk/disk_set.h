@@ -61,7 +61,9 @@ void disk_set_free(struct disk_set *set);
 
 /* --- the start, in this order --- */
 
-/* Accepts an order with a persistent disk; only the first one counts. key is K_VM. */
+/* Accepts an order with a persistent disk; only the first one with a key counts. key is K_VM. It
+ * may be empty for a VM that an earlier agent started, and no data disk is attached until it comes.
+ */
 WARN_UNUSED enum status disk_set_order(struct disk_set *set, const struct launch_order *order,
                                        struct view key, struct refusal *refusal);
 /* The file `keys` gets the VM's owner list when it is written next. */

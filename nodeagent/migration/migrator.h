@@ -45,6 +45,7 @@ struct migrating_vm {
     struct digest configuration; /* of its startup measurement */
     bool can_move;               /* other nodes reach its disk, or the disk can be copied */
     bool is_rebooting;
+    bool awaits_share; /* Its key will come, so a migration has to wait instead of failing. */
 };
 
 /* What it points to outlives the migrator. */

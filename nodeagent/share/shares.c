@@ -16,7 +16,7 @@ enum {
 
 struct share_hold {
     struct share_hold *next;
-    struct shares *shares;
+    struct node_shares *shares;
     struct digest vm;
     struct digest customer; /* SHA-256 of the key that launched the VM */
     share_on_offer on_offer;
@@ -37,7 +37,7 @@ struct round {
     struct share_release release;
 };
 
-struct shares {
+struct node_shares {
     const struct uplink *uplink;
     struct host *host;
     struct timer *ask_timer;
@@ -51,7 +51,7 @@ struct shares {
 
 /* --- holds --- */
 
-static struct share_hold *waiting_hold(const struct shares *shares, const struct digest *vm)
+static struct share_hold *waiting_hold(const struct node_shares *shares, const struct digest *vm)
 {
     struct share_hold *hold = shares->holds;
 
@@ -61,7 +61,7 @@ static struct share_hold *waiting_hold(const struct shares *shares, const struct
     return hold;
 }
 
-static const struct share_hold *first_waiting(const struct shares *shares,
+static const struct share_hold *first_waiting(const struct node_shares *shares,
                                               const struct share_vms *vms)
 {
     const struct share_hold *hold = NULL;
@@ -73,12 +73,12 @@ static const struct share_hold *first_waiting(const struct shares *shares,
 }
 
 /* All changes of one turn of the loop share a message. */
-static void ask_soon(struct shares *shares)
+static void ask_soon(struct node_shares *shares)
 {
     timer_start(shares->ask_timer, 0);
 }
 
-struct share_hold *share_hold_new(struct shares *shares, const struct digest *vm,
+struct share_hold *share_hold_new(struct node_shares *shares, const struct digest *vm,
                                   const struct guest_setup *setup, share_on_offer on_offer,
                                   void *argument)
 {
@@ -119,7 +119,12 @@ void share_hold_free(struct share_hold *hold)
     free(hold);
 }
 
-struct view shares_find(const struct shares *shares, const struct digest *vm)
+struct view share_hold_view(const struct share_hold *hold)
+{
+    return secret_view(&hold->share);
+}
+
+struct view node_shares_find(const struct node_shares *shares, const struct digest *vm)
 {
     for (const struct share_hold *hold = shares->holds; hold; hold = hold->next) {
         if (hold->share.size > 0 && digest_equal(&hold->vm, vm)) {
@@ -131,7 +136,7 @@ struct view shares_find(const struct shares *shares, const struct digest *vm)
 
 /* Offers the share once to each hold that waits for it. A callback may change the list, so the
  * search begins again after each. */
-static void offer(struct shares *shares, const struct digest *vm, struct view share)
+static void offer(struct node_shares *shares, const struct digest *vm, struct view share)
 {
     const uint64_t number = ++shares->offer_count;
 
@@ -162,7 +167,7 @@ static void offer(struct shares *shares, const struct digest *vm, struct view sh
 
 static void on_ask_due(void *argument)
 {
-    struct shares *shares = argument;
+    struct node_shares *shares = argument;
     OWN(bytes) struct bytes message = {0};
     const unsigned skip = TAKE(shares->ask_skip);
     struct share_vms vms = {0};
@@ -213,8 +218,27 @@ static void rounds_append(struct round **link, struct round *rounds)
     *link = rounds;
 }
 
+static void failure_send(const struct node_shares *shares, const struct round *round,
+                         const char *why)
+{
+    OWN(bytes) struct bytes message = {0};
+
+    if (share_failure_build(round->challenge.nonce, why, &message) == STATUS_OK) {
+        uplink_send(shares->uplink, TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE, bytes_view(&message));
+    }
+}
+
+/* The leader passes on no further challenge until this one has an answer. */
+static void round_drop(const struct node_shares *shares, struct round *round)
+{
+    if (round->stage == ROUND_CHALLENGED) {
+        failure_send(shares, round, "the challenge is no longer needed");
+    }
+    round_free(round);
+}
+
 /* Drops the rounds that are too old, and those for which nobody waits any more. */
-static void rounds_prune(struct shares *shares)
+static void rounds_prune(struct node_shares *shares)
 {
     for (struct round **link = &shares->rounds; *link;) {
         const struct round *round = *link;
@@ -224,13 +248,13 @@ static void rounds_prune(struct shares *shares)
                                                                  : &round->challenge.vms)) {
             link = &(*link)->next;
         } else {
-            round_free(round_unlink(link));
+            round_drop(shares, round_unlink(link));
         }
     }
 }
 
 /* This customer has had the TPM, so all others come first. */
-static void rounds_yield(struct shares *shares, const struct digest *customer)
+static void rounds_yield(struct node_shares *shares, const struct digest *customer)
 {
     struct round *own = NULL;
 
@@ -245,7 +269,7 @@ static void rounds_yield(struct shares *shares, const struct digest *customer)
 }
 
 /* A VM that has too many rounds loses its oldest one. */
-static void rounds_make_room(struct shares *shares, const struct digest *vm)
+static void rounds_make_room(struct node_shares *shares, const struct digest *vm)
 {
     struct round **oldest = NULL;
     unsigned count = 0;
@@ -257,16 +281,17 @@ static void rounds_make_room(struct shares *shares, const struct digest *vm)
         }
     }
     if (count >= ROUNDS_PER_VM) {
-        round_free(round_unlink(oldest));
+        round_drop(shares, round_unlink(oldest));
     }
 }
 
 /* --- the TPM's work --- */
 
-static void evidence_send(const struct shares *shares, const struct share_challenge *challenge,
+static void evidence_send(const struct node_shares *shares, const struct round *round,
                           const struct registrant_identity *identity,
                           const struct host_report *report)
 {
+    const struct share_challenge *challenge = &round->challenge;
     const struct tpm_ek *ek = host_ek(shares->host);
     struct evidence_view evidence = host_evidence_view(&report->evidence);
     OWN(bytes) struct bytes message = {0};
@@ -287,14 +312,13 @@ static void evidence_send(const struct shares *shares, const struct share_challe
                               : status_text(status);
 
         log_event(LOG_WARNING, "share-no-evidence", "reason=\"%s\"", why);
-        status = share_failure_build(challenge->nonce, why, &message);
-    }
-    if (status == STATUS_OK) {
+        failure_send(shares, round, why);
+    } else {
         uplink_send(shares->uplink, TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE, bytes_view(&message));
     }
 }
 
-static enum status release_open(struct shares *shares, const struct round *round,
+static enum status release_open(struct node_shares *shares, const struct round *round,
                                 const struct registrant_identity *identity,
                                 const struct host_report *report)
 {
@@ -315,11 +339,11 @@ static enum status release_open(struct shares *shares, const struct round *round
     return STATUS_OK;
 }
 
-static void work_next(struct shares *shares);
+static void work_next(struct node_shares *shares);
 
 static void on_worked(void *argument, struct host_report *report)
 {
-    struct shares *shares = argument;
+    struct node_shares *shares = argument;
     OWN(round) struct round *round = TAKE(shares->working);
     const struct digest customer = round->customer;
     struct registrant_identity identity;
@@ -328,7 +352,7 @@ static void on_worked(void *argument, struct host_report *report)
     if (status == STATUS_OK && round->stage == ROUND_RELEASED) {
         status = release_open(shares, round, &identity, report);
     } else if (status == STATUS_OK) {
-        evidence_send(shares, &round->challenge, &identity, report);
+        evidence_send(shares, round, &identity, report);
         if (report->status == STATUS_OK) {
             /* Its activation comes before the same customer's next quote. */
             round->stage = ROUND_QUOTED;
@@ -344,7 +368,8 @@ static void on_worked(void *argument, struct host_report *report)
 }
 
 /* Narrows the challenge to the VMs that are waiting now. */
-static struct host_task quote_task(const struct shares *shares, struct share_challenge *challenge,
+static struct host_task quote_task(const struct node_shares *shares,
+                                   struct share_challenge *challenge,
                                    const struct registrant_identity *identity)
 {
     struct share_vms *vms = &challenge->vms;
@@ -363,7 +388,7 @@ static struct host_task quote_task(const struct shares *shares, struct share_cha
                               .demand = challenge->demand};
 }
 
-static void work_next(struct shares *shares)
+static void work_next(struct node_shares *shares)
 {
     struct round **link = &shares->rounds;
     struct registrant_identity identity;
@@ -389,7 +414,7 @@ static void work_next(struct shares *shares)
 
 /* --- messages --- */
 
-void shares_on_challenge(struct shares *shares, struct view payload)
+void node_shares_on_challenge(struct node_shares *shares, struct view payload)
 {
     OWN(round) struct round *round = calloc(1, sizeof *round);
     const struct share_hold *hold;
@@ -399,17 +424,19 @@ void shares_on_challenge(struct shares *shares, struct view payload)
         return;
     }
     hold = first_waiting(shares, &round->challenge.vms);
-    if (hold && shares->host) {
-        round->vm = hold->vm;
-        round->customer = hold->customer;
-        round->until_ms = time_boot_ms() + ROUND_MS;
-        rounds_make_room(shares, &hold->vm);
-        rounds_append(&shares->rounds, TAKE(round));
-        work_next(shares);
+    if (!hold) {
+        round_drop(shares, TAKE(round));
+        return;
     }
+    round->vm = hold->vm;
+    round->customer = hold->customer;
+    round->until_ms = time_boot_ms() + ROUND_MS;
+    rounds_make_room(shares, &hold->vm);
+    rounds_append(&shares->rounds, TAKE(round));
+    work_next(shares);
 }
 
-void shares_on_release(struct shares *shares, struct view payload)
+void node_shares_on_release(struct node_shares *shares, struct view payload)
 {
     OWN(share_release) struct share_release release = {0};
 
@@ -430,7 +457,7 @@ void shares_on_release(struct shares *shares, struct view payload)
 
 /* --- lifetime --- */
 
-void shares_reset(struct shares *shares)
+void node_shares_reset(struct node_shares *shares)
 {
     if (shares->working) {
         host_forget(shares->host, shares);
@@ -445,21 +472,22 @@ void shares_reset(struct shares *shares)
     }
 }
 
-struct shares *shares_new(struct uv_loop_s *loop, const struct uplink *uplink, struct host *host)
+struct node_shares *node_shares_new(struct uv_loop_s *loop, const struct uplink *uplink,
+                                    struct host *host)
 {
-    struct shares *shares = malloc(sizeof *shares);
+    struct node_shares *shares = malloc(sizeof *shares);
 
     ASSERT(shares);
-    *shares = (struct shares){.uplink = uplink, .host = host};
+    *shares = (struct node_shares){.uplink = uplink, .host = host};
     ASSERT(timer_new(loop, on_ask_due, shares, &shares->ask_timer) == STATUS_OK);
     return shares;
 }
 
-void shares_free(struct shares *shares)
+void node_shares_free(struct node_shares *shares)
 {
     if (shares) {
         ASSERT(!shares->holds);
-        shares_reset(shares);
+        node_shares_reset(shares);
         timer_free(shares->ask_timer);
         free(shares);
     }

@@ -225,8 +225,7 @@ struct bytes entry_last_words(const struct vm_entry *entry, struct view words)
 /* --- its life --- */
 
 /* All that never changes. */
-static enum status first_order_take(struct vm_entry *entry, const struct ordered_guest *ordered,
-                                    struct view key)
+static enum status first_order_take(struct vm_entry *entry, const struct ordered_guest *ordered)
 {
     const struct guest_setup *setup = ordered->request.guest;
     struct entry_guest *guest = entry->guest;
@@ -238,13 +237,19 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     guest->card_count = ordered->card_count;
     memcpy(guest->cards, ordered->cards, sizeof guest->cards);
     guest->disk_size = setup->disk_size;
-    secret_free(&guest->last_words_key);
-    secret_free(&guest->key);
-    TRY(vm_box_key(key, BOX_LAST_WORDS, &entry->record.vm, &guest->last_words_key));
+    guest->origin = guest_origin_of(ordered);
+    if (guest->notes) {
+        guest->notes->origin = guest->origin;
+    }
     TRY(uplink_identity(&entry->vms->uplink, &identity));
     vm_owners_init(&guest->owners, &identity.scope.perimeter_id, &entry->record.vm, setup);
-    TRY(secret_copy(key, &guest->key));
-    return entry->is_held ? console_key(entry) : volume_make(entry, ordered, key);
+    return STATUS_OK;
+}
+
+struct guest_origin guest_origin_of(const struct ordered_guest *ordered)
+{
+    return (struct guest_origin){ordered->version,
+                                 sha256(bytes_view(&ordered->request.message.document))};
 }
 
 struct digest entry_rescue_digest(const struct launch_order *order)
@@ -255,24 +260,38 @@ struct digest entry_rescue_digest(const struct launch_order *order)
 }
 
 enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_order *order,
-                                struct view key, struct refusal *refusal)
+                                struct refusal *refusal)
 {
     struct entry_guest *guest = guest_of(entry);
 
     if (!guest->is_ordered) {
         guest->rescue = entry_rescue_digest(order);
-        TRY(first_order_take(entry, order->guest, key));
+        TRY(first_order_take(entry, order->guest));
         guest->is_ordered = true;
     }
     owners_take(entry, bytes_view(&order->guest->owner_list));
+    entry_tokens_open(entry);
+    entry_queries_open(entry);
+    return cards_take(entry, order->guest, refusal);
+}
+
+enum status entry_guest_keyed(struct vm_entry *entry, const struct launch_order *order,
+                              struct view key)
+{
+    struct entry_guest *guest = entry->guest;
+
     if (!entry->health && !entry_runs_rescue(entry)) {
         const struct checked_vm vm = entry_checked_vm(entry);
 
         entry->health = health_checker_new(entry->vms->health, &vm, order, key);
     }
-    entry_tokens_open(entry);
-    entry_queries_open(entry);
-    return cards_take(entry, order->guest, refusal);
+    if (guest->last_words_key.size > 0) {
+        return STATUS_OK;
+    }
+    secret_free(&guest->key);
+    TRY(secret_copy(key, &guest->key));
+    TRY(entry->is_held ? console_key(entry) : volume_make(entry, order->guest, key));
+    return vm_box_key(key, BOX_LAST_WORDS, &entry->record.vm, &guest->last_words_key);
 }
 
 static void descriptors_close(struct entry_guest *guest)
@@ -299,9 +318,11 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
         if (guest->is_ordered) {
             guest->notes->policy = guest->policy;
             guest->notes->rescue = guest->rescue;
+            guest->notes->origin = guest->origin;
         } else {
             guest->policy = guest->notes->policy;
             guest->rescue = guest->notes->rescue;
+            guest->origin = guest->notes->origin;
         }
         status = console_open(entry->vms->consoles, &entry->record.vm, console_fd,
                               guest->notes->console, &guest->console);

@@ -56,6 +56,7 @@ static void monitor_drop(struct vm_entry *entry)
 
 void entry_free(struct vm_entry *entry)
 {
+    entry_order_close(entry);
     keys_drop(entry);
     image_set_close(&entry->images);
     migrator_free(TAKE(entry->migrator));
@@ -140,6 +141,7 @@ static void entry_take_down(struct vm_entry *entry)
 {
     struct launcher_request request = {.kind = LAUNCHER_DESTROY, .vm = entry->record.vm};
 
+    entry_order_close(entry);
     if (entry->fetch) {
         image_job_cancel(entry->fetch);
     } else {
@@ -219,6 +221,11 @@ void entry_gone(struct vm_entry *entry, const struct launcher_notice *notice)
 
 /* --- grants --- */
 
+static struct guest_notes *notes_of(const struct vm_entry *entry)
+{
+    return entry->guest ? entry->guest->notes : NULL;
+}
+
 void entry_does_not_run(struct vm_entry *entry, const char *error)
 {
     if (entry->record.is_whole && ++entry->run_attempts < RUN_ATTEMPTS_MAX) {
@@ -251,6 +258,9 @@ static void on_run(void *argument, enum status status, const char *error)
     }
     entry->record.granted_generation = entry->record.applying_generation;
     entry->needs_keys = false;
+    if (notes_of(entry)) {
+        notes_of(entry)->needs_keys = false;
+    }
     if (!entry->keeps_keys) {
         keys_drop(entry);
     }
@@ -278,7 +288,7 @@ struct vm_keys entry_keys(const struct vm_entry *entry)
 void entry_let_run(struct vm_entry *entry)
 {
     const bool lends_keys =
-        entry->needs_keys || (vm_was_found_paused(entry->qemu.handle) && entry->image_key.size > 0);
+        entry->image_key.size > 0 && (entry->needs_keys || vm_was_found_paused(entry->qemu.handle));
     struct vm_keys keys = {0};
 
     if (lends_keys) {
@@ -294,6 +304,11 @@ static bool awaits_keys(const struct vm_entry *entry)
 {
     const bool has_order = entry->launched.generation != 0;
 
+    /* SHARE-8: only a guest whose images QEMU has closed may wait for the customer. */
+    if (entry_awaits_share(entry)) {
+        return vm_was_found_paused(entry->qemu.handle) &&
+               (entry->needs_keys || notes_of(entry)->needs_keys);
+    }
     return entry->image_key.size == 0 &&
            (entry->needs_keys || (vm_was_found_paused(entry->qemu.handle) && !has_order));
 }
@@ -359,6 +374,9 @@ void entry_apply_grant(struct vm_entry *entry)
                                        .payload = bytes_view(&entry->grant)};
 
     if (record_move(&entry->record, RECORD_GRANTED)) {
+        if (entry->needs_keys && notes_of(entry)) {
+            notes_of(entry)->needs_keys = true;
+        }
         entry->record.applying_generation = entry->grant_generation;
         entry->calls++;
         launcher_client_request(entry->vms->launcher, &request, NULL, on_granted, entry);

@@ -328,7 +328,7 @@ static void on_store_began(void *argument, const struct disk_answer *answer)
         return;
     }
     suspender->script = qmp_script_new(VM_COMMAND_TIMEOUT_MS);
-    if (suspender->task == SUSPENDER_SAVES) {
+    if (suspender->task == SUSPENDER_SAVES && !entry_awaits_share(suspender->entry)) {
         const struct vm_keys keys = entry_keys(suspender->entry);
 
         vm_script_lend_keys(suspender->entry->qemu.handle, suspender->script, &keys);

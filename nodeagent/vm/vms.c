@@ -147,7 +147,11 @@ static void guest_do(struct vms *vms, const struct digest *vm, const Tccp__VmCom
 
 static void suspend_do(struct vm_entry *entry, const Tccp__VmCommand *command)
 {
-    entry_suspend(entry, command->generation);
+    /* If the save failed, the guest would need its keys to resume. That risk is accepted only at
+     * the host's shutdown, which would end it anyway. */
+    if (!entry_awaits_share(entry)) {
+        entry_suspend(entry, command->generation);
+    }
 }
 
 static void pause_do(struct vms *vms, const struct digest *vm, uint64_t generation)
@@ -269,6 +273,9 @@ static void take_health_order(struct vms *vms, struct view payload,
         return;
     }
     entry = table_find(&vms->table, &order.vm);
+    if (entry && entry_awaits_share(entry)) {
+        return; /* Any answer would become a verdict. */
+    }
     if (entry) {
         const struct checked_vm vm = entry_checked_vm(entry);
 
@@ -296,14 +303,14 @@ static void on_share_challenge(struct vms *vms, struct view payload,
                                UNUSED const struct registrant_identity *identity,
                                UNUSED const struct public_key *tc_sign)
 {
-    shares_on_challenge(vms->shares, payload);
+    node_shares_on_challenge(vms->shares, payload);
 }
 
 static void on_share_release(struct vms *vms, struct view payload,
                              UNUSED const struct registrant_identity *identity,
                              UNUSED const struct public_key *tc_sign)
 {
-    shares_on_release(vms->shares, payload);
+    node_shares_on_release(vms->shares, payload);
 }
 
 /* All that the coordinator may say about VMs, and what takes it. */
@@ -394,7 +401,7 @@ void vms_registration_lost(struct vms *vms)
     size_t cursor = 0;
 
     consoles_reset(vms->consoles);
-    shares_reset(vms->shares);
+    node_shares_reset(vms->shares);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state != RECORD_OVER && !record_survives(&entry->record)) {
             entry_end(entry, RECORD_NO_OUTCOME, "its registration was lost");
@@ -413,7 +420,7 @@ void vms_registered(struct vms *vms)
         return;
     }
     consoles_reset(vms->consoles);
-    shares_reset(vms->shares);
+    node_shares_reset(vms->shares);
     while ((entry = table_next(&vms->table, &cursor))) {
         if (entry->record.state == RECORD_OVER) {
             /* Otherwise the inventory would have a guest that shut down count as lost, and it
@@ -495,6 +502,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     }
     tell_lease(vms, identity.registration_id, renewed_ms);
     while ((entry = table_next(&vms->table, &cursor))) {
+        entry_order_continue(entry);
         entry_try_again(entry);
         entry_suspend_report_failure(entry);
     }
@@ -502,7 +510,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
     disk_service_checkpoint(vms->disks, TAKE(vms->owes_checkpoints) || is_new_connection);
     if (is_new_connection) {
         consoles_reset(vms->consoles);
-        shares_reset(vms->shares);
+        node_shares_reset(vms->shares);
         tell_all(vms);
     }
     /* After that: whatever ended without a connection has been told once. */
@@ -515,7 +523,7 @@ void vms_shut_down(struct vms *vms)
     size_t cursor = 0;
 
     vms->is_shutting_down = true;
-    shares_reset(vms->shares);
+    node_shares_reset(vms->shares);
     while ((entry = table_next(&vms->table, &cursor))) {
         entry_suspend_for_shutdown(entry);
     }
@@ -734,7 +742,7 @@ enum status vms_open(const struct vms_config *config, struct vms **ret_vms, char
                                   .send = config->callbacks.send,
                                   .argument = config->argument};
     TABLE_INIT(&vms->table, struct vm_entry, record.vm);
-    vms->shares = shares_new(config->loop, &vms->uplink, config->host);
+    vms->shares = node_shares_new(config->loop, &vms->uplink, config->host);
     vms->searches = file_searches_new(config->loop, &vms->uplink);
     vms->folder = strdup(config->folder);
     if (!vms->folder) {
@@ -791,7 +799,7 @@ void vms_close(struct vms *vms)
     launcher_client_close(vms->launcher);
     migration_port_close(vms->port);
     disk_service_free(vms->disks);
-    shares_free(vms->shares);
+    node_shares_free(vms->shares);
     table_free(&vms->table);
     free(vms->folder);
     free(vms);

@@ -47,7 +47,7 @@ struct vms {
     struct port_client *cards;   /* NULL: this node has no networks */
     struct cpu_probe *cpu_probe; /* NULL: there is no launcher, or it is too old */
     struct consoles *consoles;
-    struct shares *shares;
+    struct node_shares *shares;
     struct health_service *health;
     struct disk_service *disks;
     struct disk_transfers *transfers;
@@ -62,6 +62,12 @@ struct vms {
     bool is_shutting_down;
 };
 
+/* What a VM was started from. No later order can change it (SHARE-5). */
+struct guest_origin {
+    uint64_t format;       /* 0: an earlier release started it, and it has had no order since */
+    struct digest request; /* SHA-256 of the document that its owner signed */
+};
+
 /* What one agent leaves the next of a guest, in the launcher's VM_FD_NOTES. A later release may add
  * fields behind the numbers, and finds them zero. */
 struct guest_notes {
@@ -70,6 +76,8 @@ struct guest_notes {
     uint64_t panic_words_size;
     struct policy_version policy; /* under which it was started */
     struct digest rescue; /* SHA-256 of the rescue boot with which it was started, or zeroes */
+    struct guest_origin origin;
+    uint64_t needs_keys; /* Not 0 from a grant that QEMU needs keys for until the guest runs. */
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -82,6 +90,7 @@ struct entry_guest {
     uint32_t options; /* a set of enum machine_option */
     struct policy_version policy;
     struct digest rescue; /* as in its notes */
+    struct guest_origin origin;
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
     uint64_t disk_size;
@@ -140,6 +149,9 @@ struct vm_entry {
     /* Of the last order; not changed while there is a fetch. */
     struct image_manifest manifest;
     uint64_t start_generation;
+
+    struct opened_order *order; /* its last one, until that has its whole key and is carried out */
+    struct share_hold *share;   /* NULL: it has no key share, or has ended */
 
     /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate or be suspended
      * kept, since QEMU wants them again when the guest goes on after a migration, at either end. */
@@ -211,6 +223,12 @@ void entry_forget(struct vm_entry *entry);
 
 void vms_take_order(struct vms *vms, struct view payload,
                     const struct registrant_identity *identity, const struct public_key *tc_sign);
+/* Whether its last order has only the coordinator's part of the key. */
+bool entry_awaits_share(const struct vm_entry *entry);
+/* Carries out the rest of its last order, if the key is whole and its disks are free by now. */
+void entry_order_continue(struct vm_entry *entry);
+/* Drops an order that waits, and wipes the share. */
+void entry_order_close(struct vm_entry *entry);
 
 /* --- vms_reports.c --- */
 
@@ -276,8 +294,12 @@ void entry_free(struct vm_entry *entry);
 struct digest entry_rescue_digest(const struct launch_order *order);
 /* What the order says of it; its cards are made, or looked after from now on. */
 WARN_UNUSED enum status entry_guest_ordered(struct vm_entry *entry,
-                                            const struct launch_order *order, struct view key,
+                                            const struct launch_order *order,
                                             struct refusal *refusal);
+/* Follows that once K_VM is known, for all that needs the key. */
+WARN_UNUSED enum status entry_guest_keyed(struct vm_entry *entry, const struct launch_order *order,
+                                          struct view key);
+struct guest_origin guest_origin_of(const struct ordered_guest *ordered);
 /* The machine of its manifest and cards. */
 struct guest_machine entry_machine(const struct vm_entry *entry,
                                    const struct image_manifest *manifest);

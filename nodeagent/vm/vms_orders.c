@@ -1,5 +1,14 @@
-/* The coordinator's orders, with the key of a VM inside: to start it, to receive it, or for one
- * that is here (docs/internals/protocol.md, section 4). */
+/*
+ * The coordinator's orders, with the key of a VM inside: to start it, to receive it, or for one
+ * that is here (docs/internals/protocol.md, section 4). The order of a VM with a key share has only
+ * a part of the key, and is kept until the share completes it.
+ *
+ * Invariants:
+ * - SHARE-5: An order for an instance that exists has the request and the VM format with which that
+ *   was started. Any other is refused before anything in the entry changes.
+ * - SHARE-8: A guest that is here gets all that needs no key without waiting for its share.
+ * - Each instance waits for a release of its own, and a wait never fails it.
+ */
 #include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
@@ -12,7 +21,57 @@
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+
+/* An order that launch_order_open() has accepted. */
+struct opened_order {
+    struct launch_order order;
+    struct vm_secret secret; /* Its key is empty until the share is joined. */
+    struct launch_policy policy;
+};
+
+static void opened_order_free(struct opened_order *opened)
+{
+    if (opened) {
+        launch_order_free(&opened->order);
+        vm_secret_free(&opened->secret);
+        free(opened);
+    }
+}
+DEFINE_OWN_POINTER(opened_order, opened_order_free)
+
+/* --- orders that do not fit the instance --- */
+
+/* Returns NULL, or how the order differs from the one that began this instance. */
+static const char *contradiction(const struct vm_entry *entry, const struct launch_order *order)
+{
+    const struct entry_guest *guest = entry->guest;
+    struct guest_origin ordered;
+
+    if (!entry->record.is_whole && order->header.migration != entry->record.migration) {
+        return "the VM was ordered for another purpose";
+    }
+    if (entry->record.state == RECORD_AWAITING_KEY) {
+        return launch_order_has_share(order) == (entry->share != NULL)
+                   ? NULL
+                   : "the orders disagree on the VM's key share";
+    }
+    if (!order->guest) {
+        return guest ? "the VM was started with a request" : NULL;
+    }
+    if (!guest) {
+        return "the VM was started without a request";
+    }
+    if (guest->origin.format == 0) {
+        return launch_order_has_share(order) ? "the VM was started without a key share" : NULL;
+    }
+    ordered = guest_origin_of(order->guest);
+    if (!digest_equal(&ordered.request, &guest->origin.request)) {
+        return "the VM was started with another request";
+    }
+    return ordered.format == guest->origin.format ? NULL : "the VM was started in another format";
+}
 
 static struct policy_version policy_version_of(const struct launch_order *order)
 {
@@ -37,30 +96,23 @@ static bool has_other_boot(const struct vm_entry *entry, const struct launch_ord
     return entry->guest && !digest_equal(&entry->guest->rescue, &ordered);
 }
 
+/* --- what an order gives to an entry --- */
+
 /* What `Launched` will say. Its measurement is true: nothing else than the manifest's blobs is
  * started under this VM's id, which binds the manifest. The exception is a rescue image, and the
  * proof names that. */
 static void note_order(struct vm_entry *entry, const struct launch_order *order,
-                       const struct vm_secret *secret, const struct launch_policy *policy,
+                       const struct launch_policy *policy,
                        const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;
     const struct rescue_boot *rescue = launch_order_rescue(order);
     const struct image_manifest *booted = rescue ? &rescue->manifest : &order->manifest;
     struct guest_machine machine = launch_order_machine(order);
-    struct proof_fields fields = {.vm = header->vm,
-                                  .generation = header->generation,
-                                  .image = header->image,
-                                  .policy = policy_version_of(order)};
 
-    if (rescue) {
-        fields.rescue_image = rescue->image;
-    }
     machine.has_token_port =
         !rescue && policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
     entry->tokens.is_enabled = machine.has_token_port;
-    memcpy(fields.nonce, secret->nonce.data, sizeof fields.nonce);
-    memcpy(fields.pseudonym, header->pseudonym, sizeof fields.pseudonym);
     entry->launched = (struct launched){
         .order = order->digest,
         .vm = header->vm,
@@ -71,10 +123,8 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
                         .initrd = booted->initrd.digest,
                         .configuration = guest_machine_configuration(
                             &machine, &order->manifest, &identity->scope.perimeter_id)},
-        .proof = launch_proof_mac(secret->key, &identity->scope, &fields),
     };
-    /* A migration's destination did not launch it. */
-    entry->has_launched = header->purpose != ORDER_MIGRATE;
+    entry->has_launched = false;
     if (!entry->fetch) {
         entry->manifest = order->manifest;
         entry->start_generation = header->start_generation;
@@ -82,6 +132,27 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
     }
     entry->record.registration = header->registration;
     entry->record.generation = max_u64(entry->record.generation, header->generation);
+}
+
+/* Completes what note_order() has begun. */
+static void proof_make(struct vm_entry *entry, const struct launch_order *order,
+                       const struct vm_secret *secret, const struct scope *scope)
+{
+    const struct order_header *header = &order->header;
+    const struct rescue_boot *rescue = launch_order_rescue(order);
+    struct proof_fields fields = {.vm = header->vm,
+                                  .generation = header->generation,
+                                  .image = header->image,
+                                  .policy = policy_version_of(order)};
+
+    if (rescue) {
+        fields.rescue_image = rescue->image;
+    }
+    memcpy(fields.nonce, secret->nonce.data, sizeof fields.nonce);
+    memcpy(fields.pseudonym, header->pseudonym, sizeof fields.pseudonym);
+    entry->launched.proof = launch_proof_mac(secret->key, scope, &fields);
+    /* A migration's destination did not launch it. */
+    entry->has_launched = header->purpose != ORDER_MIGRATE;
 }
 
 static bool may_reopen_disks(const struct vm_entry *entry, const struct launch_policy *policy)
@@ -152,23 +223,15 @@ static enum status disks_order(struct vm_entry *entry, const struct launch_order
     return entry->disks ? disk_set_order_ephemeral(entry->disks, order, key) : STATUS_OK;
 }
 
-static void begin(struct vms *vms, struct vm_entry *old, const struct launch_order *order,
-                  const struct vm_secret *secret, const struct launch_policy *policy,
-                  const struct registrant_identity *identity)
+/* Starts or receives the VM. */
+static void begin(struct vm_entry *entry, const struct launch_order *order,
+                  const struct vm_secret *secret, const struct launch_policy *policy)
 {
     const struct order_header *header = &order->header;
-    const struct vm_record record =
-        record_new(&header->vm, header->generation, header->registration);
     struct refusal refusal = {0};
-    struct vm_entry *entry;
     enum status status;
 
-    if (old) {
-        entry_forget(old);
-    }
-    entry = entry_new(vms, &record);
     memcpy(entry->location, order->image_location, sizeof entry->location);
-    note_order(entry, order, secret, policy, identity);
     if (order->guest && needs_ephemeral_store(entry, order, policy)) {
         (void)entry_disks(entry);
     }
@@ -190,7 +253,10 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
         status = migration_key_set(entry, order, secret->key);
     }
     if (status == STATUS_OK && order->guest) {
-        status = entry_guest_ordered(entry, order, secret->key, &refusal);
+        status = entry_guest_ordered(entry, order, &refusal);
+    }
+    if (status == STATUS_OK && order->guest) {
+        status = entry_guest_keyed(entry, order, secret->key);
     }
     if (status != STATUS_OK) {
         entry_fail(entry, "its keys, boot data or NICs", status, &refusal);
@@ -202,18 +268,15 @@ static void begin(struct vms *vms, struct vm_entry *old, const struct launch_ord
     entry_begin(entry);
 }
 
-/* For a VM that is here. */
+/* Gives a VM that is here all that needs no key. It may end the VM. */
 static void take_order_again(struct vm_entry *entry, const struct launch_order *order,
-                             const struct vm_secret *secret, const struct launch_policy *policy,
-                             const struct registrant_identity *identity)
+                             const struct launch_policy *policy)
 {
     struct refusal refusal = {0};
-    enum status status;
+    enum status status = order->guest ? entry_guest_ordered(entry, order, &refusal) : STATUS_OK;
 
-    note_order(entry, order, secret, policy, identity);
-    status = order->guest ? entry_guest_ordered(entry, order, secret->key, &refusal) : STATUS_OK;
     if (status == STATUS_OK) {
-        status = disks_order(entry, order, secret->key, &refusal);
+        status = disks_order(entry, order, (struct view){0}, &refusal);
     }
     if (status != STATUS_OK) {
         log_vm_refusal("guest-not-taken", &order->header.vm, status, &refusal);
@@ -227,21 +290,113 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
         (void)record_move(&entry->record, RECORD_DECIDED);
         entry->is_adopted = true;
     }
-    entry_suspend_ordered(entry, order, policy);
-    if (entry->record.state == RECORD_ENDING) {
-        return;
-    }
-    status = migration_key_set(entry, order, secret->key);
-    if (status != STATUS_OK) {
-        log_vm_refusal("migration-key-not-derived", &order->header.vm, status, &refusal);
-    }
     entry_cpu_ordered(entry, order);
-    if (!(may_reopen_disks(entry, policy) || entry->needs_keys) ||
-        take_keys(entry, order, secret, policy) == STATUS_OK) {
-        entry_keyed(entry);
+    entry_suspend_ordered(entry, order, policy);
+}
+
+/* Gives it the rest. */
+static void take_key_again(struct vm_entry *entry, const struct launch_order *order,
+                           const struct vm_secret *secret, const struct launch_policy *policy)
+{
+    struct refusal refusal = {0};
+    enum status status = migration_key_set(entry, order, secret->key);
+
+    if (status == STATUS_OK && (may_reopen_disks(entry, policy) || entry->needs_keys)) {
+        status = take_keys(entry, order, secret, policy);
     }
+    if (status == STATUS_OK) {
+        status = disks_order(entry, order, secret->key, &refusal);
+    }
+    if (status == STATUS_OK && order->guest) {
+        status = entry_guest_keyed(entry, order, secret->key);
+    }
+    if (status != STATUS_OK) {
+        log_vm_refusal("keys-not-derived", &order->header.vm, status, &refusal);
+    }
+}
+
+/* A guest may have waited for its order or its key, and the coordinator waits for an answer. */
+static void answer_again(struct vm_entry *entry)
+{
+    entry_keyed(entry);
     vms_tell_opened(entry);
     vms_tell_running(entry);
+}
+
+/* --- the order that waits for its key --- */
+
+bool entry_awaits_share(const struct vm_entry *entry)
+{
+    return entry->order && entry->order->secret.key.size == 0;
+}
+
+void entry_order_close(struct vm_entry *entry)
+{
+    share_hold_free(TAKE(entry->share));
+    opened_order_free(TAKE(entry->order));
+}
+
+void entry_order_continue(struct vm_entry *entry)
+{
+    const bool begins = entry->record.state == RECORD_AWAITING_KEY;
+    OWN(opened_order) struct opened_order *opened = NULL;
+    struct registrant_identity identity;
+
+    /* A job may have begun on its files during the wait. */
+    if (!entry->order || entry_awaits_share(entry) ||
+        uplink_identity(&entry->vms->uplink, &identity) != STATUS_OK ||
+        (begins && !disk_service_claim(entry->vms->disks, &entry->order->order))) {
+        return;
+    }
+    opened = TAKE(entry->order);
+    proof_make(entry, &opened->order, &opened->secret, &identity.scope);
+    if (record_move(&entry->record, RECORD_KEYED)) {
+        begin(entry, &opened->order, &opened->secret, &opened->policy);
+    } else {
+        take_key_again(entry, &opened->order, &opened->secret, &opened->policy);
+        answer_again(entry);
+    }
+}
+
+static bool on_share_offered(void *argument, struct view share)
+{
+    struct vm_entry *entry = argument;
+    struct opened_order *opened = entry->order;
+    struct refusal refusal = {0};
+    const enum status status = launch_order_join(&opened->order, share, &opened->secret, &refusal);
+
+    /* The share is right, but the rescue boot is not. A guest that is here awaits another order. */
+    if (status == STATUS_REFUSED) {
+        log_vm_refusal("order-refused", &entry->record.vm, status, &refusal);
+        if (entry->record.state == RECORD_AWAITING_KEY) {
+            entry_fail(entry, "rescue image", status, &refusal);
+        }
+        return true;
+    }
+    entry_order_continue(entry);
+    return status == STATUS_OK;
+}
+
+/* --- receiving an order --- */
+
+static enum status order_open(const struct vm_entry *entry, struct opened_order *opened,
+                              const struct registrant_identity *identity, bool begins,
+                              struct refusal *refusal)
+{
+    const struct launch_order *order = &opened->order;
+    const char *difference = begins ? NULL : contradiction(entry, order);
+    const struct view share =
+        !begins && entry->share ? share_hold_view(entry->share) : (struct view){0};
+    enum status status;
+
+    if (difference) {
+        return refuse(refusal, REFUSAL_ORDER, "%s", difference);
+    }
+    TRY(launch_order_open(order, &identity->scope, entry ? entry->record.generation : 0,
+                          identity->tk_kem, &opened->secret, &opened->policy, refusal));
+    status = share.size > 0 ? launch_order_join(order, share, &opened->secret, refusal) : STATUS_OK;
+    return status == STATUS_UNTRUSTED ? refuse(refusal, REFUSAL_ORDER, "the key is not this VM's")
+                                      : status;
 }
 
 static void end_for_order(struct vm_entry *entry, const struct launch_order *order, const char *why)
@@ -251,40 +406,75 @@ static void end_for_order(struct vm_entry *entry, const struct launch_order *ord
     entry_end(entry, RECORD_ENDED, "%s", why);
 }
 
-/* With the key: for a VM that is to be started, or that is here. */
-static void open_order(struct vms *vms, struct vm_entry *entry, const struct launch_order *order,
+/* Takes `opened`, which replaces any earlier order that has waited. */
+static void order_apply(struct vm_entry *entry, struct opened_order *opened,
+                        const struct registrant_identity *identity)
+{
+    const struct launch_order *order = &opened->order;
+    const bool is_here = entry->record.state != RECORD_AWAITING_KEY;
+
+    note_order(entry, order, &opened->policy, identity);
+    if (is_here) {
+        take_order_again(entry, order, &opened->policy);
+    }
+    if (entry->record.state == RECORD_ENDING || entry->record.state == RECORD_OVER) {
+        opened_order_free(opened);
+        return;
+    }
+    opened_order_free(entry->order);
+    entry->order = opened;
+    if (!entry_awaits_share(entry)) {
+        entry_order_continue(entry);
+        return;
+    }
+    if (!entry->share) {
+        entry->share = share_hold_new(entry->vms->shares, &entry->record.vm,
+                                      order->guest->request.guest, on_share_offered, entry);
+    }
+    answer_again(entry);
+}
+
+/* With the key: for a VM that is to be started, or that is here. Takes the order's contents. */
+static void open_order(struct vms *vms, struct vm_entry *entry, struct launch_order *checked,
                        const struct registrant_identity *identity, bool begins)
 {
-    OWN(vm_secret) struct vm_secret secret = {0};
-    struct launch_policy policy;
+    OWN(opened_order) struct opened_order *opened = calloc(1, sizeof *opened);
+    const struct order_header header = checked->header;
     struct refusal refusal = {0};
-    enum status status =
-        launch_order_open(order, &identity->scope, entry ? entry->record.generation : 0,
-                          identity->tk_kem, &secret, &policy, &refusal);
+    enum status status;
 
+    ASSERT(opened);
+    opened->order = TAKE(*checked);
+    status = order_open(entry, opened, identity, begins, &refusal);
     if (status != STATUS_OK) {
-        log_vm_refusal("order-refused", &order->header.vm, status, &refusal);
+        log_vm_refusal("order-refused", &header.vm, status, &refusal);
         if (begins) {
-            vms_report(vms, &order->header.vm, order->header.generation,
-                       order->header.purpose == ORDER_MIGRATE ? RECORD_NOT_MOVED : RECORD_FAILED,
+            vms_report(vms, &header.vm, header.generation,
+                       header.purpose == ORDER_MIGRATE ? RECORD_NOT_MOVED : RECORD_FAILED,
                        refusal.detail[0] ? refusal.detail : status_text(status));
         }
     } else if (begins) {
-        begin(vms, entry, order, &secret, &policy, identity);
-    } else if (has_other_policy(entry, order)) {
+        const struct vm_record record =
+            record_new(&header.vm, header.generation, header.registration);
+
+        if (entry) {
+            entry_forget(entry);
+        }
+        order_apply(entry_new(vms, &record), TAKE(opened), identity);
+    } else if (has_other_policy(entry, &opened->order)) {
         end_for_order(
-            entry, order,
+            entry, &opened->order,
             "it ran under another policy change than the coordinator has: see `tccpctl vm "
             "policy set --help`");
-    } else if (has_other_boot(entry, order)) {
-        end_for_order(entry, order,
+    } else if (has_other_boot(entry, &opened->order)) {
+        end_for_order(entry, &opened->order,
                       "the coordinator has forgotten that a rescue boot began or ended");
     } else {
-        take_order_again(entry, order, &secret, &policy, identity);
+        order_apply(entry, TAKE(opened), identity);
     }
 }
 
-static void carry_out(struct vms *vms, const struct launch_order *order,
+static void carry_out(struct vms *vms, struct launch_order *order,
                       const struct registrant_identity *identity)
 {
     const struct order_header *header = &order->header;

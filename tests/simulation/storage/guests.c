@@ -277,6 +277,7 @@ static void open_done(void *argument)
     } else if (guest->status != STATUS_OK) {
         guest_end(guest, RECORD_FAILED, failure_words(guest->status, &guest->refusal).text);
     } else {
+        (void)record_move(&guest->record, RECORD_KEYED);
         (void)record_move(&guest->record, RECORD_FETCHED);
         (void)record_move(&guest->record, RECORD_STARTED);
         (void)record_move(&guest->record, RECORD_ATTACHED);

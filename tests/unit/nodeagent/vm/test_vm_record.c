@@ -8,12 +8,13 @@
 static const struct digest vm = {{5}};
 enum { GENERATION = 7, REGISTRATION = 3 };
 
-/* The way from an order to each state; those of a migration branch off. */
+/* The way from an order with its key to each state; those of a migration branch off. */
 static const struct {
     enum record_state state;
     enum record_step steps[7];
     unsigned count;
 } ways[RECORD_STATE_COUNT] = {
+    {RECORD_AWAITING_KEY, {0}, 0},
     {RECORD_FETCHING, {0}, 0},
     {RECORD_STARTING, {RECORD_FETCHED}, 1},
     {RECORD_ATTACHING, {RECORD_FETCHED, RECORD_STARTED}, 2},
@@ -36,6 +37,9 @@ static struct vm_record record_in(enum record_state state)
 {
     struct vm_record record = record_new(&vm, GENERATION, REGISTRATION);
 
+    if (state != RECORD_AWAITING_KEY) {
+        assert_true(record_move(&record, RECORD_KEYED));
+    }
     for (unsigned i = 0; i < ways[state].count; i++) {
         if (ways[state].steps[i] == RECORD_END) {
             assert_true(record_end(&record, RECORD_FAILED, "it broke"));
@@ -50,7 +54,7 @@ static struct vm_record record_in(enum record_state state)
 TEST(a_step_out_of_place_changes_nothing)
 {
     /* How many steps each state has. */
-    static const unsigned counts[RECORD_STATE_COUNT] = {2, 2, 3, 2, 4, 4, 2, 2, 3, 1, 0};
+    static const unsigned counts[RECORD_STATE_COUNT] = {2, 2, 2, 3, 2, 4, 4, 2, 2, 3, 1, 0};
 
     for (unsigned i = 0; i < RECORD_STATE_COUNT; i++) {
         unsigned count = 0;
@@ -88,7 +92,7 @@ TEST(a_pause_freezes_what_there_is_something_to_lose_of)
         [RECORD_GRANTING] = PAUSE_END,       [RECORD_RUNNING] = PAUSE_FREEZE,
         [RECORD_INCOMING] = PAUSE_END,       [RECORD_LOADED] = PAUSE_FREEZE,
         [RECORD_LEAVING] = PAUSE_FIRST_STAY, [RECORD_ENDING] = PAUSE_IGNORE,
-        [RECORD_OVER] = PAUSE_REPORT,
+        [RECORD_OVER] = PAUSE_REPORT,        [RECORD_AWAITING_KEY] = PAUSE_END,
     };
     struct vm_record record;
 
@@ -218,7 +222,7 @@ TEST(a_grant_is_applied_only_to_what_is_prepared)
         [RECORD_GRANTING] = GRANT_KEEP,  [RECORD_RUNNING] = GRANT_APPLY,
         [RECORD_INCOMING] = GRANT_KEEP,  [RECORD_LOADED] = GRANT_KEEP,
         [RECORD_LEAVING] = GRANT_KEEP,   [RECORD_ENDING] = GRANT_IGNORE,
-        [RECORD_OVER] = GRANT_REPORT,
+        [RECORD_OVER] = GRANT_REPORT,    [RECORD_AWAITING_KEY] = GRANT_KEEP,
     };
 
     assert_int_equal(record_take_grant(NULL, GENERATION), GRANT_REPORT);
