@@ -347,6 +347,13 @@ enum refusal_cause {
     /* closed hosts */                                                                             \
     X(NOT_CLOSED, "not-closed", UNTRUSTED, ASKER, "the hosts are not shown to be closed", "")      \
     X(NOT_STRICT, "not-strict", UNTRUSTED, ASKER, "the conditions of strict mode are not met", "") \
+    /* key shares */                                                                               \
+    X(NOT_APPROVED, "manifest-not-approved", DENIED, ASKER,                                        \
+      "the key share is pinned to manifests that the customer has approved",                       \
+      "run `tccp-share approve` on the machine that answers for the share")                        \
+    X(NOT_LOGGED, "share-not-logged", FAILED, ASKER,                                               \
+      "the release of the key share could not be written to the customer's log",                   \
+      "see the messages of tccp-share, which name the file")                                       \
     /* recoveries */                                                                               \
     X(DISK_MAY_EXIST, "disk-may-exist", FAILED, ASKER,                                             \
       "the disk would be blank, but may have data that a recovery has forgotten",                  \

@@ -1,6 +1,6 @@
 /*
- * Answers nodes that wait for a customer's key share (docs/internals/key-share.md). It is the I/O
- * around lib/protocol/share/share_verifier.h, for tccp-share, tccpctl and tccp-ec2. Invariants:
+ * Answers nodes that wait for a customer's key share (docs/internals/share-protocol.md). It is the
+ * I/O around lib/protocol/share/share_verifier.h, for tccp-share, tccpctl and tccp-ec2. Invariants:
  *
  * - A release is in the log, and on the disk, before it is sent.
  * - The pin in the state directory binds every program that answers.
@@ -11,8 +11,8 @@
 
 #include "lib/client/session/session.h"
 
-/* It caches the manifest and reference sets, and may serve several sessions with one perimeter, one
- * at a time. Creating it does no I/O. */
+/* It may serve several sessions with one perimeter, one at a time. Creating it does no I/O. If the
+ * context is verbose, each release and each new denial is a note. */
 struct share_answerer;
 enum exit_code share_answerer_new(const struct client_context *client,
                                   struct share_answerer **ret_answerer);
@@ -25,9 +25,9 @@ struct share_outcome {
 };
 
 /*
- * Asks the leader once what is waiting, and answers it with the key of the session's identity. If
- * `vm` is NULL, that is the service's key, and all its VMs are answered. Otherwise it is the key of
- * an administrator of that VM. The leader may hold the question for `wait_ms` if nothing waits.
+ * Answers the next waiting node, with one quote for all its VMs. The key of the session's identity
+ * is the service's or an administrator's. Unless `vm` is NULL, only that VM is answered. The leader
+ * may hold the question for `wait_ms` if nothing waits.
  *
  * A denial is not a failure: it goes to the log, to the leader and to *ret_outcome. Neither is a
  * node that goes away during the exchange. The session's timeout is not restarted. Callers repeat

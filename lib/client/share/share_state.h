@@ -1,6 +1,7 @@
 /*
- * What the customer's side of a key share keeps for one perimeter (docs/internals/key-share.md).
- * All programs of one user have the same directory, PERIMETER.share in the state directory:
+ * What the customer's side of a key share keeps for one perimeter
+ * (docs/internals/share-protocol.md). All programs of one user have the same directory,
+ * PERIMETER.share in the state directory:
  *
  *     key, key.pub    the service's key
  *     log             releases and denials (share_log.h)
@@ -35,6 +36,10 @@ struct share_path share_state_path(const struct share_state *state, const char *
 /* Replaces such a file atomically, and creates its directory. */
 enum exit_code share_state_store(const struct share_state *state, const char *name,
                                  const struct digest *digest, struct view content);
+/* The same, but a file that exists is left as it is. */
+enum exit_code share_state_create(const struct share_state *state, const char *name,
+                                  const struct digest *digest, struct view content,
+                                  bool *ret_is_new);
 
 /* Loads the service's key, and creates it on first use. It warns if it has to create one although
  * the directory shows an earlier key. */

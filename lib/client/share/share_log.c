@@ -1,0 +1,97 @@
+#include "lib/client/share/share_log.h"
+
+#include "lib/base/descriptor.h"
+#include "lib/base/text.h"
+#include "lib/base/time_text.h"
+#include "lib/client/base/files.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static bool is_printable(char character)
+{
+    return character >= ' ' && character <= '~';
+}
+
+char *share_text_clean(char *text)
+{
+    for (char *at = text; *at; at++) {
+        if (!is_printable(*at)) {
+            *at = '?';
+        }
+    }
+    return text;
+}
+
+void share_log_format(struct writer *lines, uint64_t time_s, const struct share_log_entry *entry)
+{
+    const struct manifest_node *node = manifest_node_by_ek(entry->manifest, entry->ek_name);
+    struct phrase name = phrase_of("%s", entry->claim->name);
+    struct phrase detail = phrase_of("%s", entry->denial ? entry->denial->detail : "");
+    char ek[HEX_SIZE(TPM_NAME_SIZE_MAX)];
+
+    ASSERT(entry->ek_name.size <= TPM_NAME_SIZE_MAX);
+    hex_encode(entry->ek_name, ek);
+    writer_format(lines, "%s\t%s\t%s\t%s\t%s\t%s\t", time_show(time_s).text,
+                  entry->denial ? "denied" : "released", hex_digest(&entry->claim->vm).text,
+                  share_text_clean(name.text), node ? node->name : "", ek);
+    writer_format(lines, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s\n", entry->manifest->version,
+                  hex_digest(&entry->manifest->digest).text, entry->claim->policy_version.number,
+                  entry->denial ? refusal_name(entry->denial->code) : "",
+                  share_text_clean(detail.text));
+}
+
+static bool is_number(const char *text)
+{
+    return *text && !text[strspn(text, "0123456789")] && (text[0] != '0' || !text[1]);
+}
+
+bool share_log_parse(char *line, const char *ret_fields[SHARE_LOG_FIELD_COUNT])
+{
+    for (unsigned i = 0; i < SHARE_LOG_FIELD_COUNT; i++) {
+        if (!line) {
+            return false;
+        }
+        ret_fields[i] = share_text_clean(strsep(&line, "\t"));
+    }
+    return !line && is_number(ret_fields[SHARE_LOG_MANIFEST_VERSION]) &&
+           is_number(ret_fields[SHARE_LOG_POLICY_NUMBER]);
+}
+
+/* A crash or a full disk may have left half a line, which must not damage the next one. */
+static bool last_line_end(int file, off_t size)
+{
+    char last = '\n';
+
+    if (size > 0 && pread(file, &last, 1, size - 1) != 1) {
+        return false;
+    }
+    return last == '\n' || fd_write_all(file, view_string("\n"));
+}
+
+enum exit_code share_log_append(const struct share_state *state, const struct writer *lines,
+                                size_t size_max)
+{
+    const struct share_path path = share_state_path(state, "log", NULL);
+    OWN(fd) int directory = -1, file = -1;
+    struct stat info;
+
+    CLIENT_TRY(client_check(state->client, "write the log of shares", lines->status));
+    folders_make(path.text);
+    /* The file is opened each time, so that the user can move it away at any moment. */
+    file = fd_open_regular(AT_FDCWD, path.text, O_RDWR | O_APPEND | O_CREAT);
+    if (file < 0 || fstat(file, &info) != 0) {
+        return client_fail_errno(state->client, "open", path.text);
+    }
+    if ((size_t)info.st_size >= size_max) {
+        return client_fail(state->client, EXIT_FAILED, "move it elsewhere",
+                           "%s has reached %zu MiB", path.text, size_max >> 20);
+    }
+    directory = open(state->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 || !last_line_end(file, info.st_size) ||
+        !fd_write_all(file, (struct view){lines->data, lines->size}) || fdatasync(file) != 0 ||
+        fsync(directory) != 0) {
+        return client_fail_errno(state->client, "write", path.text);
+    }
+    return EXIT_DONE;
+}
