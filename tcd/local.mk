@@ -64,6 +64,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_references.c \
 	%D%/admin/admin_requests.h \
 	%D%/admin/admin_server.c %D%/admin/admin_server.h \
+	%D%/admin/admin_shares.c %D%/admin/admin_shares.h \
 	%D%/admin/admin_snapshots.c \
 	%D%/admin/admin_vm_backups.c \
 	%D%/admin/admin_vm_labels.c \
@@ -175,6 +176,9 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/migration/migrations.c %D%/reconcile/migration/migrations.h \
 	%D%/reconcile/node_messages.c %D%/reconcile/node_messages.h \
 	%D%/reconcile/reconciler.c %D%/reconcile/reconciler.h \
+	%D%/reconcile/share/share_relay.c %D%/reconcile/share/share_relay.h \
+	%D%/reconcile/share/share_services.c %D%/reconcile/share/share_services.h \
+	%D%/reconcile/share/share_waits.c %D%/reconcile/share/share_waits.h \
 	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
 	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
 	%D%/reconcile/vm/firewall_records.c %D%/reconcile/vm/firewall_records.h \

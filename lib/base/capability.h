@@ -52,7 +52,8 @@ enum capability_form {
     X(RESTORE_CHECKS, 23, 9, BIT, 0)                                                               \
     X(THIN_SNAPSHOTS, 24, 9, BIT, 0)                                                               \
     X(BACKUP_CHECKS, 25, 9, BIT, 0)                                                                \
-    X(IN_PLACE_RESTORES, 26, 9, BIT, 0)
+    X(IN_PLACE_RESTORES, 26, 9, BIT, 0)                                                            \
+    X(KEY_SHARES, 27, 9, BIT, 0)
 
 /* A set of capabilities is a uint64_t with these bits. */
 #define CAPABILITY_VALUE(name, bit, ...) CAPABILITY_##name = UINT64_C(1) << (bit),

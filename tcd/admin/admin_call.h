@@ -7,6 +7,7 @@
 #include "tcd/admin/authorize.h"
 #include "tcd/nodes/console_relay.h"
 #include "tcd/nodes/shares.h"
+#include "tcd/reconcile/share/share_waits.h"
 
 #include "proto/admin.pb-c.h"
 
@@ -30,6 +31,8 @@ struct admin_session {
     char address[64];
     struct console_user console;
     uint64_t console_tag; /* of its last request about a console, which all frames to it bear */
+    struct share_watch share_watch;
+    bool attends_shares; /* It has joined the reconciler's share_services. */
 };
 
 struct admin_call {

@@ -239,6 +239,10 @@ static struct refusal refusal_to_look(const struct vm *vm)
 {
     const char *state = suspension_is_saved(vm) ? "suspended to disk" : vm_state_name(vm->state);
 
+    if (health_is_measurable(vm)) {
+        return refusal_make(REFUSAL_WRONG_STATE,
+                            "its node needs its key share to check it: start `tccp-share`");
+    }
     if (vm_runs_rescue(vm) && !vm_has_ended(vm)) {
         return refusal_make(REFUSAL_WRONG_STATE, "it runs a rescue image, which is not checked");
     }
@@ -282,7 +286,8 @@ void admin_vm_attest(struct admin_call *call)
     if (attest_read(call, &question, &refusal) == STATUS_OK) {
         question.answered = request->wait ? looked : NULL;
         question.argument = call;
-        if (!health_is_measurable(vm)) {
+        if (!health_is_measurable(vm) ||
+            share_waits_on(call->session->admin->reconciler->waits, vm, vm->owner.node)) {
             refusal = refusal_to_look(vm);
         } else if (health_checks_request(call->session->admin->reconciler->health, vm, &question) !=
                    STATUS_OK) {

@@ -379,6 +379,32 @@ static enum status profile_check(const struct launch *launch, const struct launc
                     : STATUS_NOT_READY;
 }
 
+/* The service goes by the request's policy. If placement went by another one, the VM could be sent
+ * to nodes on which it would wait for ever. */
+static enum status share_accept(struct launch *launch, const struct launch_policy *of_ticket,
+                                struct refusal *ret_refusal)
+{
+    const struct guest_setup *setup = launch->request.guest;
+    OWN(bytes) struct bytes policy = {0};
+
+    if (!guest_setup_has_share(setup)) {
+        return STATUS_OK;
+    }
+    TRY(level_check(admin_registry(launch->call->session->admin), LEVEL_KEY_SHARES, "--share needs",
+                    ret_refusal));
+    if (!guest_format_has(launch->call->request->vm_launch->guest_version_max, FEATURE_KEY_SHARE)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "--share needs VM format %d",
+                      FEATURE_KEY_SHARE);
+    }
+    TRY(launch_policy_build(of_ticket, &policy));
+    if (!view_equal(bytes_view(&policy), bytes_view(&setup->share.policy))) {
+        return refuse(ret_refusal, REFUSAL_TICKET, "it has another policy than the key share");
+    }
+    launch->command.launch_authorized.guest.traits.share_service =
+        sha256(bytes_view(&setup->share.service));
+    return STATUS_OK;
+}
+
 /* A member whose state is from before strict mode must not release a key that was made for it. */
 static enum status strict_check(const struct admin *admin, const struct ticket *ticket,
                                 struct refusal *ret_refusal)
@@ -411,6 +437,7 @@ static enum status authorize_launch(struct launch *launch, const struct ticket *
     TRY(words_check(admin_registry(admin), launch->request.name, &ticket->policy, ret_refusal));
     TRY(guest_take(admin_registry(admin), &launch->request, &command->launch_authorized.guest,
                    ret_refusal));
+    TRY(share_accept(launch, &ticket->policy, ret_refusal));
     TRY(profile_check(launch, &ticket->policy, ret_refusal));
     TRY(strict_check(admin, ticket, ret_refusal));
     if (unknown_vms_contain(call->session->admin->reconciler->unknown, &launch->vm)) {

@@ -7,6 +7,7 @@
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_members.h"
 #include "tcd/admin/admin_networks.h"
+#include "tcd/admin/admin_shares.h"
 #include "tcd/admin/admin_slices.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/lost_history.h"
@@ -97,6 +98,7 @@ static void count_guest(const struct admin_session *session, struct disk_survey 
     reply->vms_backup_blocked += backup_problem_blocks(problem);
     reply->vms_backup_failed += problem == BACKUP_FAILED;
     reply->vms_shutdown_announced += vm->shutdown.at.steady_s != 0;
+    reply->vms_waiting_for_share += admin_shares_is_overdue(session->admin, vm);
     admin_disk_count(survey, vm, reply);
     admin_health_count(vm, reply);
 }

@@ -11,12 +11,12 @@ enum admin_when {
 /* kind, who may ask (CALLER_...; ENROLLED: customer, operator and auditor), when, handler */
 #define ADMIN_REQUEST_LIST(X)                                                                      \
     X(STATUS, ENROLLED | LOCAL, AT_ONCE, admin_status)                                             \
-    X(PERIMETER_GET, ENROLLED | LOCAL, AT_ONCE, admin_perimeter_get)                               \
+    X(PERIMETER_GET, ENROLLED | LOCAL | SERVICE, AT_ONCE, admin_perimeter_get)                     \
     X(CLOSED_MEMBERS_GET, ENROLLED | LOCAL, CONFIRMED, admin_closed_members_get)                   \
     X(MEMBERS_LIST, ENROLLED | LOCAL, CONFIRMED, admin_members_list)                               \
     /* What the manifest names by digest: whoever may read the one may read the other. */          \
     X(REFERENCES_LIST, ENROLLED | LOCAL, CONFIRMED, admin_references_list)                         \
-    X(REFERENCE_GET, ENROLLED | LOCAL, CONFIRMED, admin_reference_get)                             \
+    X(REFERENCE_GET, ENROLLED | LOCAL | SERVICE, CONFIRMED, admin_reference_get)                   \
     X(NODES_LIST, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_nodes_list)                         \
     X(NODE_GET, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_node_get)                             \
     /* Logs name every program that ran on a host: who looks at them has a name. */                \
@@ -26,7 +26,7 @@ enum admin_when {
     /* Like the list of VMs, events say where VMs run, so the local socket gets none. */           \
     X(EVENTS_GET, ENROLLED, CONFIRMED, admin_events_get)                                           \
     X(USERS_LIST, OPERATOR | AUDITOR | LOCAL, CONFIRMED, admin_users_list)                         \
-    X(ENROLL, UNKNOWN, CONFIRMED, admin_enroll)                                                    \
+    X(ENROLL, UNKNOWN | SERVICE, CONFIRMED, admin_enroll)                                          \
     /* Every change has a user's name on it in the audit log: none can be asked for on the local   \
        socket. */                                                                                  \
     X(SESSION_OPEN, ENROLLED, AT_ONCE, admin_session_open)                                         \
@@ -118,6 +118,10 @@ enum admin_when {
     X(VM_PROOF_GET, CUSTOMER, CONFIRMED, admin_vm_proof_get)                                       \
     X(VM_TPM_CA_GET, CUSTOMER, CONFIRMED, admin_vm_tpm_ca_get)                                     \
     X(CONSOLE, CUSTOMER, AT_ONCE, admin_console)                                                   \
+    /* A service may connect before a VM names it. The handlers check its right to each VM. */     \
+    X(SHARE_WATCH, CUSTOMER | SERVICE | UNKNOWN, AT_ONCE, admin_share_watch)                       \
+    X(SHARE_QUOTE, CUSTOMER | SERVICE | UNKNOWN, AT_ONCE, admin_share_quote)                       \
+    X(SHARE_ANSWER, CUSTOMER | SERVICE | UNKNOWN, AT_ONCE, admin_share_answer)                     \
     X(VMS_LIST, ENROLLED, CONFIRMED, admin_vms_list)                                               \
     /* The lost coordinator has signed these decisions, so their sender needs no name. */          \
     X(AUDIT_RECALL, OPERATOR | LOCAL, CONFIRMED, admin_audit_recall)                               \

@@ -3,7 +3,7 @@
 #include "lib/base/envelope.h"
 #include "lib/base/log.h"
 #include "lib/transport/timer.h"
-#include "tcd/admin/admin_call.h"
+#include "tcd/admin/admin_shares.h"
 #include "tcd/admin/admission.h"
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/rotation.h"
@@ -20,6 +20,9 @@ enum { CALLS_SIZE_MAX = FRAME_SIZE_MAX, CALL_SIZE = 4096 };
 
 /* A stranger may enroll, and has no reason to stay. */
 enum { STRANGER_TIMEOUT_MS = 60000 };
+
+/* A ShareAnswer with the most denials. */
+enum { SERVICE_FRAME_SIZE_MAX = 192 * 1024 };
 
 /* --- calls --- */
 
@@ -283,6 +286,25 @@ static enum status caller_now(const struct admin_session *session, enum caller *
     return STATUS_OK;
 }
 
+/* A key that a VM names for its share keeps its connection like a user. The places are counted by
+ * customer, who could otherwise get more of them with each VM. */
+static bool service_recognise(struct admin_session *session)
+{
+    const struct digest *customer =
+        share_services_customer(session->admin->reconciler->services, &session->key_id);
+
+    if (customer && !session->share) {
+        const struct digest account = sha256(digest_view(customer));
+
+        connection_set_frame_size_max(session->connection, SERVICE_FRAME_SIZE_MAX);
+        session->share = share_take(session->users, &account);
+        if (session->share) {
+            connection_recognise(session->connection);
+        }
+    }
+    return customer != NULL;
+}
+
 static bool may_read(const struct consensus *consensus, Tccp__AdminRequest__KindCase kind)
 {
     if (consensus_has_handed_over(consensus)) {
@@ -329,6 +351,9 @@ static void on_frame(struct api_session *api, struct view frame)
         admin_fail(call, status);
         return;
     }
+    if (caller == CALLER_UNKNOWN && service_recognise(session)) {
+        caller = CALLER_SERVICE;
+    }
     if (authorize(caller, request->kind_case, &refusal) != STATUS_OK) {
         log_event(LOG_WARNING, "request-denied", "peer=%s caller=\"%s\" kind=%d", session->address,
                   caller_name(caller), (int)request->kind_case);
@@ -366,6 +391,7 @@ static void on_close(struct api_session *api, enum status reason, const char *de
               session->address, status_text(reason), detail);
     session->open = false;
     console_relay_user_gone(session->admin->console_relay, &session->console);
+    admin_shares_close(session);
     share_give_back(session->users, session->share);
     timer_free(session->stranger_timer);
     session_release(session);
@@ -375,7 +401,11 @@ static void on_stranger_timeout(void *argument)
 {
     struct admin_session *session = argument;
 
-    connection_abort(session->connection, STATUS_TIMEOUT, "not enrolled in time");
+    if (session->share && service_recognise(session)) {
+        timer_start(session->stranger_timer, STRANGER_TIMEOUT_MS);
+    } else {
+        connection_abort(session->connection, STATUS_TIMEOUT, "not enrolled in time");
+    }
 }
 
 /* The caller's role comes from its certificate; on the local socket from being able to open it. */

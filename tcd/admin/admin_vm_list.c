@@ -7,6 +7,7 @@
 #include "tcd/admin/admin_disks.h"
 #include "tcd/admin/admin_health.h"
 #include "tcd/admin/admin_list.h"
+#include "tcd/admin/admin_shares.h"
 #include "tcd/admin/admin_vms.h"
 #include "tcd/core/cause.h"
 #include "tcd/core/cluster/lost_history.h"
@@ -180,6 +181,7 @@ static void fill_vm(const struct admin_session *session, Tccp__VmStatus *item, c
         item->detail = protobuf_string(download);
         item->cause = protobuf_string(CAUSE_IMAGE_UNAVAILABLE);
     }
+    admin_shares_fill(session, vm, item);
     item->migration = vm->migration;
     item->migration_progress = migrations_progress(session->admin->reconciler->migrations, vm);
     item->last_migration = vm->last_migration;
@@ -332,7 +334,9 @@ static size_t size_of(const Tccp__VmStatus *item)
         item->launch_policy.len + item->last_words.len + strlen(item->disk_problem) +
         item->n_second_disks * DISK_NAME_SIZE_MAX + item->n_actions * ACTION_SIZE_MAX +
         item->owner_table.len + item->owner_list.len + item->n_owner_names * DISK_NAME_SIZE_MAX +
-        item->rescue_image.len + item->signed_labels.len + item->former_owners.len;
+        item->rescue_image.len + item->signed_labels.len + item->former_owners.len +
+        item->share_service.len + strlen(item->share_waiting_node) + strlen(item->share_denial) +
+        strlen(item->share_denial_detail);
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];
@@ -445,6 +449,10 @@ static void add_known(const struct admin_call *call, size_t cursor, Tccp__VmStat
         }
         if (call->request->vms_list->with_mobility && call->session->caller != CALLER_CUSTOMER) {
             item->mobility = mobility_of(registry, vm, &tried_count);
+        }
+        if (item->mobility == TCCP__MOBILITY__MOBILITY_MOVABLE && vm_has_share(vm) &&
+            !item->share_service_connected) {
+            item->mobility = TCCP__MOBILITY__MOBILITY_NO_SHARE_SERVICE;
         }
         if (*word) {
             fill_actions(item, vm, &parts->actions[reply->n_vms]);

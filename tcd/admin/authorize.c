@@ -12,6 +12,7 @@ enum {
     AUDITOR = 1 << CALLER_AUDITOR,
     LOCAL = 1 << CALLER_LOCAL,
     MEMBER = 1 << CALLER_MEMBER,
+    SERVICE = 1 << CALLER_SERVICE,
     ENROLLED = CUSTOMER | OPERATOR | AUDITOR,
 };
 
@@ -38,6 +39,7 @@ static const char *const names[CALLER_COUNT] = {
     [CALLER_AUDITOR] = "auditor",
     [CALLER_LOCAL] = "the member's local socket",
     [CALLER_MEMBER] = "member",
+    [CALLER_SERVICE] = "a key-share service",
 };
 
 enum caller caller_of_role(enum certificate_role role)

@@ -20,8 +20,9 @@ enum caller {
     CALLER_CUSTOMER,
     CALLER_OPERATOR,
     CALLER_AUDITOR,
-    CALLER_LOCAL,  /* root or the service's own user, on this member's local socket */
-    CALLER_MEMBER, /* another member, which fetches entries of the audit log */
+    CALLER_LOCAL,   /* root or the service's own user, on this member's local socket */
+    CALLER_MEMBER,  /* another member, which fetches entries of the audit log */
+    CALLER_SERVICE, /* has no certificate, but a VM names its key for the key share */
     CALLER_COUNT
 };
 

@@ -41,6 +41,8 @@ static bool version_suffices(const struct guest_traits *traits, const struct lau
 {
     return !(guest_traits_options(traits) & ~guest_format_options(version)) &&
            !launch_policy_beyond_format(policy, version) &&
+           (digest_is_zero(&traits->share_service) ||
+            guest_format_has(version, FEATURE_KEY_SHARE)) &&
            (!launch_policy_needs_closed_hosts(policy) ||
             guest_format_has(version, FEATURE_HOST_PROFILE));
 }

@@ -623,6 +623,11 @@ bool vm_is_owned_by(const struct vm *vm, const struct digest *key_id);
 /* Was it launched with a GuestSetup, as every VM is from format 2 on? One that was not has no NICs,
  * console, power button, persistent disk or health checks, and its `guest` is all zeroes. */
 bool vm_has_setup(const struct vm *vm);
+/* Whether the customer holds a part of its key (docs/internals/share-protocol.md). */
+static inline bool vm_has_share(const struct vm *vm)
+{
+    return !digest_is_zero(&vm->guest.traits.share_service);
+}
 /* Nothing of it is in its node's memory any more. */
 bool vm_has_ended(const struct vm *vm);
 /* It is lost, or stopped without its store having closed the disk: writes may be missing. */

@@ -26,6 +26,7 @@
 #include "tcd/reconcile/inventory/vm_search.h"
 #include "tcd/reconcile/key/launch_proofs.h"
 #include "tcd/reconcile/migration/migrations.h"
+#include "tcd/reconcile/share/share_relay.h"
 #include "tcd/reconcile/token/token_issuer.h"
 #include "tcd/reconcile/vm/grants.h"
 #include "tcd/reconcile/vm/guest_control.h"
@@ -401,6 +402,10 @@ bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeM
         migrations_receive_report(reconciler->migrations, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__MIGRATION_READY) {
         migrations_receive_ready(reconciler->migrations, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__SHARE_ASK) {
+        share_waits_receive(reconciler->waits, node, message);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE) {
+        share_relay_receive(reconciler->relay, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__TOKEN_REQUEST) {
         token_issuer_request(reconciler->tokens, node->registration.id, message);
     } else {

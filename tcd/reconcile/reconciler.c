@@ -33,6 +33,7 @@
 #include "tcd/reconcile/key/launch_proofs.h"
 #include "tcd/reconcile/migration/migrations.h"
 #include "tcd/reconcile/node_messages.h"
+#include "tcd/reconcile/share/share_relay.h"
 #include "tcd/reconcile/vm/grants.h"
 #include "tcd/reconcile/vm/guest_control.h"
 #include "tcd/reconcile/vm/shutdown_timer.h"
@@ -263,6 +264,8 @@ static uint64_t visit_scheduled(void *argument, const struct digest *id)
 void reconciler_tick(struct reconciler *reconciler, uint64_t now_ms)
 {
     reconciler->context->now_ms = now_ms;
+    share_waits_tick(reconciler->waits);
+    share_relay_tick(reconciler->relay);
     vm_search_tick(reconciler->search);
     copy_requests_tick(reconciler->copy_requests);
     disk_listings_tick(reconciler->listings);
@@ -321,9 +324,13 @@ static bool needs_connection(void *argument, uint64_t registration)
     return false;
 }
 
-static void on_resumed(void *reconciler, const struct node *node)
+static void on_resumed(void *argument, const struct node *node)
 {
-    grants_node_reconnected(((struct reconciler *)reconciler)->grants, node);
+    struct reconciler *reconciler = argument;
+
+    share_waits_forget(reconciler->waits, node);
+    share_relay_forget(reconciler->relay, node);
+    grants_node_reconnected(reconciler->grants, node);
 }
 
 static void resend_grant(void *reconciler, const struct vm *vm)
@@ -361,6 +368,9 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     *self = (struct reconciler){.context = context, .tokens = config->tokens};
     throttle_init(context);
     jobs_init(context);
+    self->services = share_services_new(context);
+    self->waits = share_waits_new(context, self->services);
+    self->relay = share_relay_new(context, self->waits);
     self->keys = key_release_new(context);
     self->proofs = launch_proofs_new(context, self->keys);
     self->fencing = fencing_new(context, self->keys);
@@ -381,11 +391,11 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->checkpoints = checkpoints_new(context);
     self->hosts = host_reports_new(context);
     self->placer = placer_new(context);
-    self->migrations =
-        migrations_new(context, self->keys, self->snapshots, self->placer, config->leases);
+    self->migrations = migrations_new(context, self->keys, self->snapshots, self->placer,
+                                      self->waits, config->leases);
     self->grants = grants_new(context, self->keys);
     self->guests = guest_control_new(context);
-    self->health = health_checks_new(context, self->migrations);
+    self->health = health_checks_new(context, self->migrations, self->waits);
     return self;
 }
 
@@ -393,6 +403,8 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
 static void parts_clear(struct reconciler *reconciler, enum status status)
 {
     record_maps_clear(reconciler->context, status);
+    share_relay_clear(reconciler->relay, status);
+    share_waits_clear(reconciler->waits, status);
     checkpoints_clear(reconciler->checkpoints);
     fencing_clear(reconciler->fencing);
     guest_control_clear(reconciler->guests);
@@ -419,6 +431,7 @@ void reconciler_free(struct reconciler *reconciler)
         return;
     }
     parts_clear(reconciler, STATUS_BUSY);
+    share_services_free(reconciler->services);
     record_maps_free(reconciler->context);
     for (size_t i = 0; i < reconciler->context->part_count; i++) {
         free(reconciler->context->parts[i]);

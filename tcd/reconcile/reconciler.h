@@ -31,6 +31,9 @@ struct reconciler_config {
 /* Request handlers call the parts directly. Each part depends only on earlier ones. */
 struct reconciler {
     struct reconcile_context *context;
+    struct share_services *services;
+    struct share_waits *waits;
+    struct share_relay *relay;
     struct key_release *keys;
     struct launch_proofs *proofs;
     struct fencing *fencing;

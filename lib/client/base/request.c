@@ -60,6 +60,8 @@ static const struct {
     {REQUEST(AUDIT_PURGED_LIST), RESPONSE(AUDIT)},
     {REQUEST(AUDIT_IMPORT), RESPONSE(AUDIT)},
     {REQUEST(CONSOLE), RESPONSE(CONSOLE)},
+    {REQUEST(SHARE_WATCH), RESPONSE(SHARE_WAITING)},
+    {REQUEST(SHARE_QUOTE), RESPONSE(SHARE_QUOTED)},
 };
 
 Tccp__AdminRequest *admin_request_init(Tccp__AdminRequest *request, const char *field)

@@ -19,6 +19,9 @@ enum {
     SHARE_FAILURE_LENGTH_MAX = 255,
 };
 
+/* VmStatus.cause while a node waits for the VM's share. */
+#define CAUSE_WAITS_FOR_SHARE "waits-for-share"
+
 /* A list of distinct VMs. */
 struct share_vms {
     unsigned count;

@@ -298,13 +298,14 @@ struct quota {
 /* What stays for the life of a VM of guest version 2; but a disk that lasts may grow. */
 struct guest_traits {
     struct guest_platform platform;
-    struct digest second_key; /* key id; zero: none */
-    uint64_t disk_size;       /* bytes; 0: not known */
-    bool disk_lasts;          /* then disk_size_is_good(disk_size) */
-    bool vtpm;                /* only with a persistent disk and FEATURE_VTPM */
-    bool image_has_disks;     /* its manifest names second disks, whether or not it has them */
-    uint32_t version;         /* of guest_version_to_field() */
-    uint32_t later_options;   /* the machine options other than the vTPM */
+    struct digest second_key;    /* key id; zero: none */
+    uint64_t disk_size;          /* bytes; 0: not known */
+    bool disk_lasts;             /* then disk_size_is_good(disk_size) */
+    bool vtpm;                   /* only with a persistent disk and FEATURE_VTPM */
+    bool image_has_disks;        /* its manifest names second disks, whether or not it has them */
+    uint32_t version;            /* of guest_version_to_field() */
+    uint32_t later_options;      /* the machine options other than the vTPM */
+    struct digest share_service; /* key id; zero: the VM has no key share */
 };
 /* Level 7 stores the vTPM in a field of its own. These two convert a set of enum machine_option. */
 static inline uint32_t guest_traits_options(const struct guest_traits *traits)
@@ -321,7 +322,9 @@ static inline void guest_traits_set_options(struct guest_traits *traits, uint32_
 static inline bool guest_traits_options_are_valid(const struct guest_traits *traits)
 {
     return !(guest_traits_options(traits) & ~guest_format_options(traits->version)) &&
-           !(traits->later_options & MACHINE_VTPM) && (!traits->vtpm || traits->disk_lasts);
+           !(traits->later_options & MACHINE_VTPM) && (!traits->vtpm || traits->disk_lasts) &&
+           (digest_is_zero(&traits->share_service) ||
+            guest_format_has(traits->version, FEATURE_KEY_SHARE));
 }
 
 /* Without a firewall's text there is none: the VM is of guest version 1. */

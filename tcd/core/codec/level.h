@@ -73,6 +73,7 @@ enum {
     LEVEL_STEADY_CLOCK = 9,   /* a clock that cannot jump, and backups kept by periods */
     LEVEL_REKEYS = 9,         /* a copy with new keys replaces a VM */
     LEVEL_SHUTDOWNS = 9,      /* operators announce shutdowns for maintenance */
+    LEVEL_KEY_SHARES = 9,     /* a customer holds a part of a VM's key */
     LEVEL_RETRIES = 9,        /* an automatic restart that has failed is tried again */
     LEVEL_LATEST = 9,         /* that this version knows */
 };

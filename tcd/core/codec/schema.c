@@ -289,6 +289,7 @@ static LAYOUT(guest_traits, struct guest_traits,
     VALUE(image_has_disks, image_has_disks),
     VALUE(vtpm, vtpm),
     VALUE(machine_options, later_options),
+    OPTIONAL_DIGEST(share_service, share_service),
     VALUE_IN(guest_version, version, 0, GUEST_VERSION_LATEST));
 
 static LAYOUT(disk_state, struct disk_state,

@@ -44,6 +44,9 @@ void guest_audit(struct registry *registry, const struct vm *vm)
     if (!digest_is_zero(&vm->guest.traits.second_key)) {
         audit_digest(registry, "second-key", &vm->guest.traits.second_key);
     }
+    if (vm_has_share(vm)) {
+        audit_digest(registry, "share-service", &vm->guest.traits.share_service);
+    }
     for (unsigned i = 0; i < vm->guest.card_count; i++) {
         const struct vm_card *card = &vm->guest.cards[i];
 

@@ -17,7 +17,8 @@ static uint64_t needs_of(const struct guest_traits *traits, unsigned data_disk_c
 {
     return (data_disk_count > 0 ? CAPABILITY_DATA_DISKS : 0) |
            (traits->image_has_disks ? CAPABILITY_DATA_DISK_EXPORTS : 0) |
-           (traits->vtpm ? CAPABILITY_VTPM : 0);
+           (traits->vtpm ? CAPABILITY_VTPM : 0) |
+           (digest_is_zero(&traits->share_service) ? 0 : CAPABILITY_KEY_SHARES);
 }
 
 struct placement_demand placement_demand_of(const struct vm *vm, const struct node *runs_on)

@@ -65,15 +65,17 @@ static void record_finalize(void *argument, enum status status)
 struct health_checks {
     struct reconcile_context *context;
     struct migrations *migrations;
+    const struct share_waits *waits;
     struct record_map *records;
 };
 
 struct health_checks *health_checks_new(struct reconcile_context *context,
-                                        struct migrations *migrations)
+                                        struct migrations *migrations,
+                                        const struct share_waits *waits)
 {
     struct health_checks *health = context_allocate(context, sizeof *health);
 
-    *health = (struct health_checks){.context = context, .migrations = migrations};
+    *health = (struct health_checks){.context = context, .migrations = migrations, .waits = waits};
     health->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct health_record), record_finalize);
     return health;
@@ -383,7 +385,8 @@ static uint64_t next_due_ms(const struct health_checks *health, const struct vm 
 
 uint64_t health_checks_reconcile(struct health_checks *health, const struct vm *vm)
 {
-    const bool is_measurable = health_is_measurable(vm);
+    const bool is_measurable =
+        health_is_measurable(vm) && !share_waits_on(health->waits, vm, vm->owner.node);
     struct health_record *record = is_measurable && is_watched(vm)
                                        ? record_map_get(health->records, &vm->id)
                                        : record_map_find(health->records, &vm->id);

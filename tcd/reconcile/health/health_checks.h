@@ -5,7 +5,8 @@
  * - A VM has one check at a time, which serves all that was due or requested when it began.
  * - A measurement counts only if the VM's owner has signed it for the nonce of the open check.
  * - A request succeeds only after the commit of verdicts from a check that began after the request.
- * - A check that the node does not answer still ends with verdicts, which say so.
+ * - A check that the node does not answer still ends with verdicts, which say so. But a node that
+ *   waits for the VM's key share cannot answer, and the VM is not judged until it has that.
  */
 #ifndef TCCP_TCD_HEALTH_CHECKS_H
 #define TCCP_TCD_HEALTH_CHECKS_H
@@ -18,13 +19,14 @@ struct health_question {
     struct digest nonce;
     /* Called once, and never before health_checks_request() has returned. STATUS_OK: the VM's last
      * verdicts about these properties are of a check that began after the question. STATUS_REFUSED:
-     * it does not run any more. May be NULL. */
+     * it does not run any more, or has begun to wait for its key share. May be NULL. */
     void (*answered)(void *argument, enum status status);
     void *argument;
 };
 
 struct health_checks *health_checks_new(struct reconcile_context *context,
-                                        struct migrations *migrations);
+                                        struct migrations *migrations,
+                                        const struct share_waits *waits);
 /* The VM must be measurable (tcd/core/health/health.h). Returns STATUS_BUSY if too many wait. */
 WARN_UNUSED enum status health_checks_request(struct health_checks *health, const struct vm *vm,
                                               const struct health_question *question);

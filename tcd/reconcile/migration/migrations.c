@@ -44,13 +44,14 @@ struct migrations {
     struct key_release *keys;
     struct snapshot_jobs *snapshots;
     struct placer *placer;
+    const struct share_waits *waits;
     const struct leases *leases;
     struct record_map *records;
 };
 
 struct migrations *migrations_new(struct reconcile_context *context, struct key_release *keys,
                                   struct snapshot_jobs *snapshots, struct placer *placer,
-                                  const struct leases *leases)
+                                  const struct share_waits *waits, const struct leases *leases)
 {
     struct migrations *migrations = context_allocate(context, sizeof *migrations);
 
@@ -58,6 +59,7 @@ struct migrations *migrations_new(struct reconcile_context *context, struct key_
                                       .keys = keys,
                                       .snapshots = snapshots,
                                       .placer = placer,
+                                      .waits = waits,
                                       .leases = leases};
     migrations->records =
         record_map_new(context, RECORD_PER_VM, sizeof(struct migration_record), NULL);
@@ -189,6 +191,12 @@ static bool takes_too_long(const struct migrations *migrations, struct migration
         record->migration_since_ms = migrations->context->now_ms;
         record->ready_since_ms = record->failed_ms = 0;
         memset(record->reported_ms, 0, sizeof record->reported_ms);
+    }
+    if (share_waits_on(migrations->waits, vm, vm->owner.node) ||
+        share_waits_on(migrations->waits, vm, vm->peer.node)) {
+        record->migration_since_ms = migrations->context->now_ms;
+        record->ready_since_ms = record->ready_since_ms ? migrations->context->now_ms : 0;
+        return false;
     }
     since_ms = record->ready_since_ms;
     if (copy && copy->progress.copied_size > 0 && copy->advanced_ms > since_ms) {

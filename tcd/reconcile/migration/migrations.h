@@ -7,7 +7,8 @@
  *   leader see the same. A decision is thus sent only after its commit.
  * - The destination gets its ticket only after the order with the VM's key.
  * - A side's report is proposed only if it is signed by the registration that the ticket names.
- * - A timeout can abort a migration, but never complete one.
+ * - A timeout can abort a migration, but never complete one. It does not run while a side waits
+ *   for the VM's key share.
  */
 #ifndef TCCP_TCD_MIGRATIONS_H
 #define TCCP_TCD_MIGRATIONS_H
@@ -16,10 +17,11 @@
 #include "tcd/reconcile/disk/snapshot_jobs.h"
 #include "tcd/reconcile/host/placer.h"
 #include "tcd/reconcile/key/key_release.h"
+#include "tcd/reconcile/share/share_waits.h"
 
 struct migrations *migrations_new(struct reconcile_context *context, struct key_release *keys,
                                   struct snapshot_jobs *snapshots, struct placer *placer,
-                                  const struct leases *leases);
+                                  const struct share_waits *waits, const struct leases *leases);
 
 /* These carry out PENDING_EVACUATE, PENDING_TICKET_SOURCE, PENDING_TICKET_DESTINATION, PENDING_DONE
  * and PENDING_ABORT. */
