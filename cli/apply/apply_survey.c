@@ -166,6 +166,11 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
     if (launch_policy_needs_closed_hosts(&actual.settings.policy)) {
         wanted->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
     }
+    /* It may likewise have required a share, and have chosen the service. */
+    if (actual.has_share && !request->share.is_declined &&
+        wanted->share_key_size == 0) {
+        vm_spec_set_share(wanted, vm_spec_share_key(&actual));
+    }
     /* These defaults are not compared: a disk may have grown, and a renamed VM keeps its host name.
      */
     wanted->disk_size = wanted->disk_size ?: actual.disk_size;

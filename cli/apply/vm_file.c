@@ -181,6 +181,9 @@ static enum status option_append(const struct vm_file_reader *reader, const char
 
 static enum status flag_read(const struct vm_file_reader *reader, const char *key)
 {
+    static const char *const beside_policy[] = {"allow-ordinary-hosts", "needs-strict", "share",
+                                                "no-share", NULL};
+
     if (config_flag(reader->config, key)) {
         return option_append(reader, key, NULL);
     }
@@ -188,8 +191,8 @@ static enum status flag_read(const struct vm_file_reader *reader, const char *ke
     if (strcmp(key, "may-restart") == 0) {
         return option_append(reader, "no-restart", NULL);
     }
-    return config_has(reader->config, "policy") && strcmp(key, "allow-ordinary-hosts") != 0 &&
-                   strcmp(key, "needs-strict") != 0 && !is_schedule_key(key)
+    return config_has(reader->config, "policy") && !is_among(key, beside_policy) &&
+                   !is_schedule_key(key)
                ? config_error(reader->config, key, reader->error,
                               "false cannot override a policy file: remove this line")
                : STATUS_OK;

@@ -74,6 +74,16 @@ bool setting_needs_strict(const struct cli *cli)
     return cli->context && config_flag(cli->context, "needs-strict");
 }
 
+bool setting_needs_share(const struct cli *cli)
+{
+    return cli->context && config_flag(cli->context, "needs-share");
+}
+
+const char *setting_share_key(const struct cli *cli)
+{
+    return user_setting(CLI_SETTINGS(cli), "TCCP_SHARE_KEY", "share-key");
+}
+
 static const char *setting_defaults(const struct cli *cli)
 {
     return user_setting(CLI_SETTINGS(cli), "TCCP_DEFAULTS", "defaults");
@@ -171,6 +181,8 @@ enum exit_code config_run(struct cli *cli)
         {"TIMEOUT", "timeout", 0},
         {"NEEDS HOST PROFILE", "needs_host_profile", 0},
         {"NEEDS STRICT", "needs_strict", 0},
+        {"NEEDS SHARE", "needs_share", 0},
+        {"SHARE KEY", "share_key", COLUMN_WIDE},
         {"DEFAULTS", "defaults", 0},
         {"IMAGE MIRROR", "image_mirror", 0},
         {"SUCCESSION PIN", "succession_pin", COLUMN_WIDE},
@@ -191,6 +203,8 @@ enum exit_code config_run(struct cli *cli)
     value_set_number(object, "timeout", cli->client.timeout_s);
     value_set_bool(object, "needs_host_profile", setting_needs_host_profile(cli));
     value_set_bool(object, "needs_strict", setting_needs_strict(cli));
+    value_set_bool(object, "needs_share", setting_needs_share(cli));
+    value_set_string(object, "share_key", setting_share_key(cli));
     value_set_string(object, "defaults", setting_defaults(cli));
     value_set_string(object, "image_mirror", setting_image_mirror(cli));
     value_set_string(object, "succession_pin", user_succession_text(CLI_SETTINGS(cli)));

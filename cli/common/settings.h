@@ -23,6 +23,10 @@ struct user_settings cli_settings(const struct cli *cli);
 bool setting_needs_host_profile(const struct cli *cli);
 /* Whether it also demands strict mode, which implies the host profile. */
 bool setting_needs_strict(const struct cli *cli);
+/* Whether the context demands a key share of new VMs. */
+bool setting_needs_share(const struct cli *cli);
+/* The file with the public key of the service for new shares, or NULL for this machine's. */
+const char *setting_share_key(const struct cli *cli);
 /* Whether the defaults of `join` apply. Without them, commands keep those of earlier releases. */
 bool setting_has_join_defaults(const struct cli *cli);
 /* Whether a command waits for its result: with --wait, or by those defaults. */

@@ -228,6 +228,14 @@ static enum exit_code seal_and_show(const struct cli *cli, const struct seal_req
     return output_object(cli, object, columns);
 }
 
+static enum image_protection protection_read(const struct cli *cli)
+{
+    if (option_is_set(cli, "share")) {
+        return PROTECTION_NEEDS_SHARE;
+    }
+    return option_is_set(cli, "needs-host-profile") ? PROTECTION_REQUIRED : PROTECTION_NONE;
+}
+
 static enum exit_code seal_command(struct cli *cli)
 {
     OWN(private_key) struct private_key *key = NULL;
@@ -243,7 +251,7 @@ static enum exit_code seal_command(struct cli *cli)
         .guest_kernel_count = option_values(cli, "guest-kernel", guest_kernels),
         .firmware_is_fixed = option_is_set(cli, "firmware"),
         .skips_profile = option_is_set(cli, "no-kernel-profile"),
-        .needs_host_profile = option_is_set(cli, "needs-host-profile"),
+        .protection = protection_read(cli),
         .finds_default_user = setting_has_join_defaults(cli),
     };
 
@@ -406,6 +414,7 @@ OPTIONS(image_seal_options) = {
     {"key-file", 0, "FILE", "write the image's key to this file (default: DIR/vm.key)"},
     {"needs-host-profile", 0, NULL,
      "reserve the image for closed hosts, so that its VMs require the host profile"},
+    {"share", 0, NULL, "reserve the image for VMs with a key share, which need closed hosts"},
     OPTIONS_END,
 };
 OPTIONS(image_verify_options) = {

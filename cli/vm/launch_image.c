@@ -90,9 +90,10 @@ static enum exit_code library_get(const struct cli *cli, struct launch_image *im
                                   char ret_directory[PATH_MAX])
 {
     OWN(interruptions) const struct interruptions held = interruptions_hold(cli);
+    const struct exposure_consent consent = {option_is_set(cli, "allow-ordinary-hosts"),
+                                             option_is_set(cli, "no-share")};
 
-    return image_library_get(&cli->client, &image->disk, image->seal,
-                             option_is_set(cli, "allow-ordinary-hosts"), ret_directory);
+    return image_library_get(&cli->client, &image->disk, image->seal, consent, ret_directory);
 }
 
 enum exit_code launch_image_seal(const struct cli *cli, struct client_session *session,
@@ -104,7 +105,7 @@ enum exit_code launch_image_seal(const struct cli *cli, struct client_session *s
     char directory[PATH_MAX];
 
     CLI_TRY(launch_foresee(session, &trial));
-    image->seal.needs_host_profile = launch_policy_needs_closed_hosts(&trial.spec.settings.policy);
+    image->seal.protection = image_protection_of_spec(&trial.spec);
     CLI_TRY(library_get(cli, image, directory));
     session_begin_anew(session);
     image->source.is_pending = false;

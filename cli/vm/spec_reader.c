@@ -204,6 +204,30 @@ static enum exit_code second_key_read(const struct spec_text *given, struct byte
     return cli_check(given->cli, "read the second key", bytes_copy(public_key_spki(key), ret_key));
 }
 
+enum exit_code share_options_read(const struct spec_text *given, struct vm_launch_request *request)
+{
+    const char *file = spec_text_value(given, "share-key");
+    const bool is_asked_for = file || spec_text_has(given, "share");
+    OWN(public_key) struct public_key *key = NULL;
+
+    request->share = (struct share_wish){.is_declined = spec_text_has(given, "no-share"),
+                                         .context_demands = setting_needs_share(given->cli),
+                                         .context_key_file = setting_share_key(given->cli)};
+    if (is_asked_for && request->share.is_declined) {
+        return report_usage(given->cli, "--%s and --no-share exclude each other",
+                            file ? "share-key" : "share");
+    }
+    if (is_asked_for || request->share.is_declined) {
+        request->spec.has_share = is_asked_for;
+        request->spec.share_key_size = 0;
+    }
+    if (file) {
+        CLI_TRY(public_key_load(&given->cli->client, file, &key));
+        vm_spec_set_share(&request->spec, public_key_spki(key));
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code bytes_read(const struct spec_text *given, const char *key, struct bytes *file,
                                  struct view *ret_value)
 {
@@ -338,6 +362,8 @@ static enum exit_code field_read(const struct spec_text *given, const struct lau
         return networks_read(given, &spec->settings);
     case VM_FIELD_FIREWALL:
         return allow_read(given, source->spec.settings.network_count > 0, spec);
+    case VM_FIELD_SHARE_KEY:
+        return share_options_read(given, &input->request);
     case VM_FIELD_DISKS:
         return disks_leave_out(given, &source->spec, spec);
     case VM_FIELD_DIGEST:

@@ -22,6 +22,9 @@ DEFINE_OWN_VALUE(launch_input, launch_input_free)
 enum exit_code launch_input_read(const struct spec_text *given, const struct launch_source *source,
                                  struct launch_input *input);
 
+/* Applies --share, --share-key and --no-share, each of which replaces an inherited share. */
+enum exit_code share_options_read(const struct spec_text *given, struct vm_launch_request *request);
+
 /* Replaces the networks if --network or --no-network is given. */
 enum exit_code networks_read(const struct spec_text *given, struct vm_settings *settings);
 

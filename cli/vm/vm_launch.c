@@ -269,7 +269,8 @@ enum exit_code vm_launch_foresee(const struct cli *cli, struct client_session *s
         .disk_size = disk_size,
         .spec = {.settings = former->settings,
                  .firewall = former->firewall,
-                 .machine.options = former->machine.options},
+                 .machine.options = former->machine.options,
+                 .has_share = former->has_share},
     };
     OWN(launch_input) struct launch_input input = {0};
     OWN(launch_job)
@@ -350,7 +351,7 @@ static struct option_spec *options_derive(struct option_spec *next, unsigned pat
             (field->type != VM_FIELD_NAME || path != VM_PATH_COPY)) {
             *next++ = (struct option_spec){field->key, 0, field->argument, field->help};
         }
-        if (field->off_key && path) {
+        if (field->off_key && (path || field->type == VM_FIELD_FLAG)) {
             *next++ = (struct option_spec){field->off_key, 0, NULL, field->off_help};
         }
     }

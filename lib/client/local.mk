@@ -76,6 +76,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/launch/launch_job.c %D%/launch/launch_job.h \
 	%D%/launch/launch_repeat.c %D%/launch/launch_repeat.h \
 	%D%/launch/launch_seal.c %D%/launch/launch_seal.h \
+	%D%/launch/launch_share.c %D%/launch/launch_share.h \
 	%D%/launch/policy_update.c %D%/launch/policy_update.h \
 	%D%/launch/rescue_start.c %D%/launch/rescue_start.h \
 	%D%/session/progress.c %D%/session/progress.h \

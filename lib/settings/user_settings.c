@@ -21,6 +21,8 @@ static const struct config_key config_keys[] = {
     {.name = "format", .type = CONFIG_STRING},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
     {.name = "needs-strict", .type = CONFIG_FLAG},
+    {.name = "needs-share", .type = CONFIG_FLAG},
+    {.name = "share-key", .type = CONFIG_STRING},
     {.name = "defaults", .type = CONFIG_STRING},
     {.name = "image-mirror", .type = CONFIG_STRING},
 };

@@ -14,6 +14,8 @@
  *     -o          TCCP_FORMAT     format = "table"
  *                                 needs-host-profile = true
  *                                 needs-strict = true
+ *                                 needs-share = true
+ *                TCCP_SHARE_KEY   share-key = "/path/share.pub"
  *                 TCCP_DEFAULTS   defaults = "0.5"              those of `tccpctl join`
  *             TCCP_IMAGE_MIRROR   image-mirror = "https://..."
  */

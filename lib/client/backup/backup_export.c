@@ -139,9 +139,7 @@ static enum exit_code directory_write(struct backup_export *backup, struct expor
     work.default_user = default_user_load(client, &image);
     vm_spec_to_image(&backup->spec, &work.manifest);
     CLIENT_TRY(image_work_begin(client, what, request->out, &work));
-    if (launch_policy_needs_closed_hosts(&backup->spec.settings.policy)) {
-        image_key_protect(&work.key);
-    }
+    image_key_protect(&work.key, image_protection_of_spec(&backup->spec));
     CLIENT_TRY(disks_write(backup, copies, &work));
     CLIENT_TRY(
         image_work_sign(client, &work, session_identity(backup->session)->key, &perimeter_id));

@@ -80,7 +80,7 @@ static bool rescue_is_protected(const struct client_context *client, const struc
 {
     const bool is_likely =
         rescue->request->image &&
-        image_protection_of_launches(rescue->request->image, rescue->request->image_key) ==
+        image_protection_of_launches(rescue->request->image, rescue->request->image_key) >=
             PROTECTION_REQUIRED;
 
     for (size_t i = 0; i < rescue->request->disk_count; i++) {
@@ -108,10 +108,18 @@ static enum exit_code backup_write(const struct client_context *client, struct r
         .machine.options = rescue->vm->request.guest->machine.options};
 
     CLIENT_TRY(image_work_begin(client, "rescue the VM", rescue->request->out, &work));
-    if (rescue_is_protected(client, rescue)) {
+    for (size_t i = 0; i < rescue->request->disk_count && !spec.has_share; i++) {
+        const struct guest_setup *setup = rescue->disks[i].vm.request.guest;
+
+        if (guest_setup_has_share(setup)) {
+            vm_spec_set_share(&spec, bytes_view(&setup->share.service));
+        }
+    }
+    if (spec.has_share || rescue_is_protected(client, rescue)) {
         spec.settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
-        image_key_protect(&work.key);
-        client_note(client, "the backup will be reserved for closed hosts");
+        image_key_protect(&work.key, image_protection_of_spec(&spec));
+        client_note(client, "the backup will be reserved for %s",
+                    spec.has_share ? "VMs with a key share" : "closed hosts");
     }
     work.manifest.second_disk_count = 0;
     CLIENT_TRY(

@@ -404,9 +404,7 @@ static enum exit_code work_begin(const struct backup_chain *chain, const char *w
     work->manifest.second_disk_count = 0;
     vm_spec_to_image(&chain->spec, &work->manifest);
     CLIENT_TRY(image_work_begin(chain->catalog->client, what, out, work));
-    if (launch_policy_needs_closed_hosts(&chain->spec.settings.policy)) {
-        image_key_protect(&work->key);
-    }
+    image_key_protect(&work->key, image_protection_of_spec(&chain->spec));
     client_note(chain->catalog->client, "reading the backup %s of %s ...",
                 backup_name_of(chain->manifests[0]->time_s).text, chain->manifests[0]->name);
     return boot_files_keep(chain->catalog, work);

@@ -140,6 +140,15 @@ bool launch_record_disk_lasts(const struct launch_record *record)
            request.guest && request.guest->disk_lasts;
 }
 
+bool launch_record_has_share(const struct launch_record *record)
+{
+    OWN(launch_request) struct launch_request request = {0};
+    struct refusal refusal;
+
+    return launch_request_parse(bytes_view(&record->request), &request, &refusal) == STATUS_OK &&
+           guest_setup_has_share(request.guest);
+}
+
 /* Earlier clients refuse a record with a field that they do not know. So a record with default
  * settings has no new field, and this beginning of its salt tells it from one of theirs. */
 static const uint8_t complete_mark[] = {'s', 'p', 'e', 'c'};

@@ -55,6 +55,8 @@ uint64_t launch_record_proof_epoch(const struct launch_record *record,
 
 /* What its request asks for. False also where it has none that can be read. Pure. */
 bool launch_record_disk_lasts(const struct launch_record *record);
+/* Whether the recorded request names a key share. */
+bool launch_record_has_share(const struct launch_record *record);
 
 /* Draws the salt of a record that holds all of its VM's settings. */
 WARN_UNUSED enum status launch_record_draw_salt(struct launch_record *record);

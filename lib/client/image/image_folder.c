@@ -3,6 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/client/image/image_protection.h"
 #include "lib/client/image/wrapped_key.h"
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
@@ -264,6 +265,7 @@ enum exit_code vm_key_load(const struct client_context *client, const char *fold
     OWN(secret) struct secret key = {0};
     char inside[IMAGE_PATH_SIZE];
     struct stat about;
+    struct view bare;
 
     if (!path) {
         CLIENT_TRY(path_in(client, folder, IMAGE_KEY_FILE, inside));
@@ -278,10 +280,13 @@ enum exit_code vm_key_load(const struct client_context *client, const char *fold
             "if nobody has read it, run chmod 600 on it; otherwise seal the image again",
             "the image's key %s can be read by others", path);
     }
-    if (key.size != VM_KEY_SIZE || view_is_zero(secret_view(&key))) {
+    bare = (struct view){key.data, VM_KEY_SIZE};
+    if (key.size < VM_KEY_SIZE || view_is_zero(bare) ||
+        (key.size > VM_KEY_SIZE &&
+         !view_equal((struct view){key.data + VM_KEY_SIZE, key.size - VM_KEY_SIZE},
+                     image_key_trailer(bare)))) {
         return client_fail(client, EXIT_FAILED, "", "%s is not an image key: %d bytes are expected",
                            path, VM_KEY_SIZE);
     }
-    *ret_key = TAKE(key);
-    return EXIT_DONE;
+    return client_check(client, "read the image's key", secret_copy(bare, ret_key));
 }

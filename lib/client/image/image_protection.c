@@ -9,51 +9,87 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A protected key begins with this prefix, and has 192 random bits after it. An image's key is
+enum { KEY_PREFIX_SIZE = 8 };
+
+/* A protected key begins with the prefix, and has 192 random bits after it. An image's key is
  * only ever an input of HKDF, which does not need a uniform one. */
-static const char key_prefix[] = "closed1:";
+static const struct {
+    const char *key_prefix, *marker_suffix, *marker_text;
+} kinds[] = {
+    [PROTECTION_REQUIRED] = {"closed1:", ".closed",
+                             "VMs that are launched with this key require the host profile.\n"},
+    [PROTECTION_NEEDS_SHARE] = {"shared1:", ".share",
+                                "VMs that are launched with this key require a key share.\n"},
+};
 
 struct marker_path {
     char text[IMAGE_PATH_SIZE + sizeof "/" IMAGE_KEY_FILE ".closed"];
 };
 
-static struct marker_path marker_path_of(const char *directory, const char *key_file)
+static struct marker_path marker_path_of(const char *directory, const char *key_file,
+                                         enum image_protection kind)
 {
     struct marker_path path;
 
-    (void)snprintf(path.text, sizeof path.text, "%s%s.closed", key_file ? key_file : directory,
-                   key_file ? "" : "/" IMAGE_KEY_FILE);
+    (void)snprintf(path.text, sizeof path.text, "%s%s%s", key_file ? key_file : directory,
+                   key_file ? "" : "/" IMAGE_KEY_FILE, kinds[kind].marker_suffix);
     return path;
 }
 
-void image_key_protect(struct secret *key)
+enum image_protection image_protection_of_spec(const struct vm_spec *spec)
 {
-    ASSERT(key->size == VM_KEY_SIZE);
-    memcpy(key->data, key_prefix, sizeof key_prefix - 1);
+    if (spec->has_share) {
+        return PROTECTION_NEEDS_SHARE;
+    }
+    return launch_policy_needs_closed_hosts(&spec->settings.policy) ? PROTECTION_REQUIRED
+                                                                    : PROTECTION_NONE;
 }
 
-static bool key_is_protected(struct view key)
+void image_key_protect(struct secret *key, enum image_protection protection)
+{
+    ASSERT(key->size == VM_KEY_SIZE);
+    if (protection >= PROTECTION_REQUIRED) {
+        memcpy(key->data, kinds[protection].key_prefix, KEY_PREFIX_SIZE);
+    }
+}
+
+static enum image_protection key_protection(struct view key)
 {
     ASSERT(key.size == VM_KEY_SIZE);
-    return secret_equal((struct view){key.data, sizeof key_prefix - 1}, view_string(key_prefix));
+    for (unsigned kind = PROTECTION_REQUIRED; kind < ARRAY_SIZE(kinds); kind++) {
+        if (secret_equal((struct view){key.data, KEY_PREFIX_SIZE},
+                         view_string(kinds[kind].key_prefix))) {
+            return kind;
+        }
+    }
+    return PROTECTION_NONE;
+}
+
+struct view image_key_trailer(struct view key)
+{
+    return view_string(key_protection(key) == PROTECTION_NEEDS_SHARE ? "needs-share" : "");
 }
 
 void image_protection_store(const struct client_context *client, const struct image_folder *image,
-                            const char *key_file, struct view key)
+                            const char *key_file, struct view key, enum image_protection protection)
 {
-    static const char text[] = "VMs that are launched with this key require the host profile.\n";
     /* Nothing lies beside standard input or a pipe. */
     const bool is_stream =
         key_file && (strcmp(key_file, "-") == 0 || strcmp(key_file, "/dev/stdin") == 0 ||
                      view_begins_with(view_string(key_file), "/dev/fd/"));
-    const struct marker_path path = marker_path_of(image->path, is_stream ? NULL : key_file);
 
-    if (!key_is_protected(key) && !file_exists(path.text) &&
-        !file_try_store(path.text, 0644, view_string(text))) {
-        client_alert(client, "protection-not-recorded",
-                     "cannot write %s: %s; keep the launch record, which also reserves the image "
-                     "for closed hosts",
-                     path.text, strerror(errno));
+    for (unsigned kind = PROTECTION_REQUIRED; kind <= protection; kind++) {
+        const struct marker_path path =
+            marker_path_of(image->path, is_stream ? NULL : key_file, kind);
+
+        if (key_protection(key) < kind && !file_exists(path.text) &&
+            !file_try_store(path.text, 0644, view_string(kinds[kind].marker_text))) {
+            client_alert(client, "protection-not-recorded",
+                         "cannot write %s: %s; keep the launch record, which also reserves the "
+                         "image for closed hosts",
+                         path.text, strerror(errno));
+            return;
+        }
     }
 }
 
@@ -71,44 +107,67 @@ static enum image_protection stricter(enum image_protection one, enum image_prot
     return one > other ? one : other;
 }
 
-static enum image_protection record_protection(const char *directory, const char *name)
+/* What the launch records in a directory show. */
+struct launches {
+    enum image_protection protection;
+    bool some_lack_share;
+};
+
+static void record_examine(const char *directory, const char *name, struct launches *launches)
 {
     OWN(launch_record) struct launch_record record = {.name = ""};
     OWN(bytes) struct bytes file = {0};
     const enum status status = file_read(directory, name, LAUNCH_RECORD_SIZE_MAX, &file);
+    enum image_protection found = PROTECTION_NEEDS_SHARE;
 
     /* A concurrent launch removes its record when it is refused. */
     if (status == STATUS_NOT_FOUND) {
-        return PROTECTION_NONE;
+        return;
     }
     if (status != STATUS_OK || launch_record_parse(bytes_view(&file), &record) != STATUS_OK) {
-        return PROTECTION_UNKNOWN;
+        found = PROTECTION_UNKNOWN;
+    } else if (!launch_record_has_share(&record)) {
+        found = record.closed_members.size > 0 ? PROTECTION_REQUIRED : PROTECTION_NONE;
+        launches->some_lack_share = true;
     }
-    return record.closed_members.size > 0 ? PROTECTION_REQUIRED : PROTECTION_NONE;
+    launches->protection = stricter(launches->protection, found);
+}
+
+static struct launches launches_examine(const char *directory)
+{
+    struct launches launches = {PROTECTION_NONE, false};
+    DIR *entries = opendir(directory);
+    const struct dirent *entry;
+
+    if (!entries) {
+        return (struct launches){PROTECTION_UNKNOWN, false};
+    }
+    while ((entry = readdir(entries))) {
+        const char *suffix = strrchr(entry->d_name, '.');
+
+        if (suffix && strcmp(suffix, LAUNCH_RECORD_SUFFIX) == 0) {
+            record_examine(directory, entry->d_name, &launches);
+        }
+    }
+    (void)closedir(entries);
+    return launches;
+}
+
+bool image_was_launched_without_share(const char *directory)
+{
+    return launches_examine(directory).some_lack_share;
 }
 
 enum image_protection image_protection_of_launches(const char *directory, const char *key_file)
 {
-    enum image_protection found = PROTECTION_NONE;
-    const struct dirent *entry;
-    DIR *entries;
+    enum image_protection found = launches_examine(directory).protection;
 
-    if (file_exists(marker_path_of(directory, key_file).text) ||
-        file_exists(marker_path_of(directory, NULL).text)) {
-        return PROTECTION_REQUIRED;
-    }
-    entries = opendir(directory);
-    if (!entries) {
-        return PROTECTION_UNKNOWN;
-    }
-    while (found != PROTECTION_REQUIRED && (entry = readdir(entries))) {
-        const char *suffix = strrchr(entry->d_name, '.');
-
-        if (suffix && strcmp(suffix, LAUNCH_RECORD_SUFFIX) == 0) {
-            found = stricter(found, record_protection(directory, entry->d_name));
+    for (unsigned kind = PROTECTION_REQUIRED; kind < ARRAY_SIZE(kinds); kind++) {
+        if (file_exists(marker_path_of(directory, key_file, kind).text) ||
+            file_exists(marker_path_of(directory, NULL, kind).text)) {
+            found = stricter(found, kind);
         }
     }
-    (void)closedir(entries);
     return found;
 }
 
@@ -126,14 +185,12 @@ static enum image_protection settings_protection(const struct image_folder *imag
         backup_spec_open(bytes_view(&box), key, &image->image, &spec) != STATUS_OK) {
         return PROTECTION_UNKNOWN;
     }
-    return launch_policy_needs_closed_hosts(&spec.settings.policy) ? PROTECTION_REQUIRED
-                                                                   : PROTECTION_NONE;
+    return image_protection_of_spec(&spec);
 }
 
 enum image_protection image_protection_find(const struct image_folder *image, const char *key_file,
                                             struct view key)
 {
-    return key_is_protected(key) ? PROTECTION_REQUIRED
-                                 : stricter(settings_protection(image, key),
-                                            image_protection_of_launches(image->path, key_file));
+    return stricter(stricter(key_protection(key), settings_protection(image, key)),
+                    image_protection_of_launches(image->path, key_file));
 }

@@ -144,9 +144,7 @@ enum exit_code image_seal(const struct client_context *client, const struct seal
     OWN(bytes) struct bytes kernel = {0}, initrd = {0}, profile = {0};
 
     CLIENT_TRY(image_work_begin(client, "seal the image", request->out, &work));
-    if (request->needs_host_profile) {
-        image_key_protect(&work.key);
-    }
+    image_key_protect(&work.key, request->protection);
     CLIENT_TRY(blob_copy(client, &work, request->kernel, &kernel, &work.manifest.kernel));
     CLIENT_TRY(blob_copy(client, &work, request->initrd, &initrd, &work.manifest.initrd));
     if (work.manifest.kernel.size && !work.manifest.initrd.size) {

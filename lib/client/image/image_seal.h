@@ -6,6 +6,7 @@
 #ifndef TCCP_CLIENT_IMAGE_SEAL_H
 #define TCCP_CLIENT_IMAGE_SEAL_H
 
+#include "lib/client/image/image_protection.h"
 #include "lib/client/image/image_trust.h"
 
 #include <time.h>
@@ -22,7 +23,8 @@ struct seal_request {
     size_t guest_kernel_count;
     struct image_manifest shape; /* only its size, command line and platform */
     bool firmware_is_fixed;      /* Otherwise a disk that needs UEFI gets it. */
-    bool skips_profile, needs_host_profile;
+    bool skips_profile;
+    enum image_protection protection; /* what the image is reserved for */
     bool wraps_key;          /* The key's file is encrypted to the signer (wrapped_key.h). */
     bool finds_default_user; /* and stores it (default_user.h) */
     const struct private_key *signer;

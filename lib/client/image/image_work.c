@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
+#include "lib/client/image/image_protection.h"
 #include "lib/client/image/wrapped_key.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/image_copy.h"
@@ -183,7 +184,9 @@ enum exit_code image_work_sign(const struct client_context *client, struct image
 static enum exit_code key_write(const struct client_context *client, struct image_work *work)
 {
     const bool is_elsewhere = work->key_file != NULL;
+    const struct view trailer = image_key_trailer(secret_view(&work->key));
     OWN(bytes) struct bytes wrapped = {0};
+    OWN(secret) struct secret plain = {0};
     struct view content = secret_view(&work->key);
     char inside[IMAGE_PATH_SIZE];
 
@@ -192,6 +195,11 @@ static enum exit_code key_write(const struct client_context *client, struct imag
             client_check(client, "encrypt the image's key",
                          wrapped_key_add((struct view){0}, content, work->signer, &wrapped)));
         content = bytes_view(&wrapped);
+    } else {
+        CLIENT_TRY(client_check(client, "write the image's key",
+                                secret_new(content.size + trailer.size, &plain)));
+        memcpy(mempcpy(plain.data, content.data, content.size), trailer.data, trailer.size);
+        content = secret_view(&plain);
     }
     CLIENT_TRY(path_in(client, work->folder, IMAGE_KEY_FILE, inside));
     CLIENT_TRY(file_create(client, is_elsewhere ? work->key_path : inside, 0600, content));

@@ -17,7 +17,7 @@ enum host_choice host_choice_make(const struct launch_facts *facts)
     if (facts->wish == WISH_DROPPED) {
         return HOSTS_ANY_AFTER_WARNING;
     }
-    if (facts->image == PROTECTION_REQUIRED) {
+    if (facts->image >= PROTECTION_REQUIRED) {
         return HOSTS_CLOSED_BY_IMAGE;
     }
     switch (facts->perimeter) {

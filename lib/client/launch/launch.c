@@ -9,6 +9,7 @@
 #include "lib/client/launch/launch_hosts.h"
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/launch/launch_seal.h"
+#include "lib/client/launch/launch_share.h"
 #include "lib/client/library/image_library.h"
 #include "lib/client/vm/unfinished_launch.h"
 #include "lib/client/vm/vm_wait.h"
@@ -99,6 +100,7 @@ static enum exit_code begin(struct client_session *session, struct launch_job *l
     }
     CLIENT_TRY(signer_check(launch, cust_sign));
     unused_settings_warn(launch);
+    CLIENT_TRY(launch_share_begin(launch, is_dry_run));
     return launch_hosts_announce(launch, is_dry_run);
 }
 
@@ -244,10 +246,8 @@ enum exit_code launch_perform(struct client_session *session, struct launch_job 
 
     CLIENT_TRY(begin(session, launch, false));
     /* This outlasts a failure, which the operator can cause in the hope of a careless retry. */
-    if (launch_policy_needs_closed_hosts(&launch->spec.settings.policy)) {
-        image_protection_store(launch->client, &source->image, source->key_file,
-                               secret_view(&source->key));
-    }
+    image_protection_store(launch->client, &source->image, source->key_file,
+                           secret_view(&source->key), image_protection_of_spec(&launch->spec));
     CLIENT_TRY(request_make(launch, false));
     CLIENT_TRY(request_submit(launch, &response));
     launch->audit_leaf = response->done->leaf_index;

@@ -1,6 +1,7 @@
 #include "lib/client/launch/launch_compat.h"
 
 #include "lib/client/base/wire.h"
+#include "lib/client/launch/launch_share.h"
 
 #include <stdio.h>
 
@@ -15,6 +16,10 @@ enum exit_code launch_compat_check(const struct launch_job *launch)
     const struct vm_field *signed_option = vm_option_beyond_format(machine->options, FEATURE_VTPM);
     char who_needs[64];
 
+    if (launch->spec.has_share) {
+        return session_require_level(launch->session, what, SHARE_LEVEL, "a key share needs",
+                                     "nothing was sent; ask the operator to upgrade");
+    }
     if (signed_option) {
         (void)snprintf(who_needs, sizeof who_needs, "--%s needs", signed_option->key);
         return session_require_level(launch->session, what, RELEASE_0_4_LEVEL, who_needs, hint);
@@ -63,7 +68,7 @@ static const char *first_format_obstacle(const struct launch_job *launch)
         return "a backup with data disks needs members and nodes of this release: ask the operator";
     }
     /* In the first format, the node gets the key from which protected VMs' keys derive. */
-    if (launch->host_facts.image == PROTECTION_REQUIRED) {
+    if (launch->host_facts.image >= PROTECTION_REQUIRED) {
         return "a node of release 0.1 would get the key of an image that is reserved for closed "
                "hosts: seal another image, or ask the operator to upgrade";
     }
@@ -81,6 +86,9 @@ enum exit_code launch_compat_fall_back(struct launch_job *launch, struct refusal
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *obstacle = first_format_obstacle(launch);
 
+    if (launch->spec.has_share) {
+        return client_refuse(launch->client, what, &refusal);
+    }
     if (!health_policy_is_empty(&launch->spec.settings.policy.health) &&
         (is_about_release(&refusal) || wire_cause_of(&refusal) == WIRE_CAUSE_POLICY_UNKNOWN)) {
         return client_refuse_with(

@@ -4,6 +4,7 @@
 #include "lib/client/base/size_text.h"
 #include "lib/client/image/image_delivery.h"
 #include "lib/client/launch/launch_repeat.h"
+#include "lib/client/launch/launch_share.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/protocol/disk/backup_settings.h"
 #include "lib/protocol/token/token_claims.h"
@@ -89,7 +90,7 @@ static enum exit_code host_facts_resolve(struct launch_job *launch)
     facts->image = launch->source->protection;
     if (launch->request->allows_ordinary_hosts) {
         facts->wish = WISH_ORDINARY;
-    } else if (!is_strict &&
+    } else if (!is_strict && !launch->spec.has_share &&
                launch_policy_needs_closed_hosts(&launch->source->spec.settings.policy)) {
         facts->image = PROTECTION_REQUIRED;
         facts->wish = is_required ? WISH_NONE : WISH_DROPPED;
@@ -184,6 +185,7 @@ enum exit_code launch_job_resolve(struct launch_job *launch)
     if (!launch_name_good(launch->spec.settings.name)) {
         return client_fail_usage(launch->client, "the VM's name cannot be that of a launch record");
     }
+    CLIENT_TRY(launch_share_resolve(launch));
     CLIENT_TRY(host_facts_resolve(launch));
     CLIENT_TRY(tokens_check(launch));
     if (launch->request->location) {

@@ -36,6 +36,13 @@ DEFINE_OWN_VALUE(launch_source, launch_source_free)
 enum exit_code launch_source_open(const struct client_context *client, const char *directory,
                                   struct launch_source *source);
 
+/* What decides on a key share, besides the specification and the source (launch_share.h). */
+struct share_wish {
+    bool is_declined; /* --no-share */
+    bool context_demands;
+    const char *context_key_file; /* the service's public key; NULL: this machine's service */
+};
+
 struct vm_launch_request {
     struct vm_spec spec;   /* that of the source, with the caller's changes */
     uint32_t named_fields; /* a bit for each row of vm_fields[] that the caller has set */
@@ -45,6 +52,7 @@ struct vm_launch_request {
     bool context_needs_host_profile;
     bool context_is_from_join; /* A disk is then ephemeral only on request. */
     enum profile_demand proof_demand;
+    struct share_wish share;
     bool is_repeat;       /* Sends the launch that is recorded under the VM's name. */
     bool is_declared;     /* The caller compares the VM of this name with a file afterwards. */
     const char *node;     /* NULL: the coordinator chooses */

@@ -1,6 +1,7 @@
 #include "lib/client/launch/launch_repeat.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/launch/launch_share.h"
 #include "lib/client/vm/vm_find.h"
 #include "lib/client/vm/vm_proof.h"
 #include "lib/protocol/vm/vm_keys.h"
@@ -95,6 +96,7 @@ enum exit_code launch_repeat_load(struct launch_job *launch)
     CLIENT_TRY(client_check(launch->client, "derive the VM's key",
                             vm_key_derive(secret_view(&launch->source->key),
                                           bytes_view(&record->key_salt), &launch->key)));
+    CLIENT_TRY(launch_share_check_record(launch));
     launch->has_first_format = !launch->recorded.guest;
     if (!launch_record_is_complete(record)) {
         client_alert(

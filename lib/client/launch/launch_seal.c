@@ -3,6 +3,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/client/base/files.h"
 #include "lib/crypto/entropy.h"
+#include "lib/protocol/share/share_keys.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
@@ -11,25 +12,23 @@
 
 #define TICKET_VALIDITY_DEFAULT_S (UINT64_C(24) * 3600)
 
-static enum status ticket_make(struct launch_job *launch, struct view cust_sign,
-                               struct bytes *ret_ticket)
+static enum status ticket_make(const struct launch_job *launch, const struct guest_setup *setup,
+                               struct view policy, struct bytes *ret_ticket)
 {
-    OWN(bytes) struct bytes policy = {0};
+    OWN(secret) struct secret key = {0};
     const struct scope scope = bundle_scope(launch->bundle);
     uint8_t entropy[HPKE_ENTROPY_SIZE];
     enum status status;
 
-    if (!launch->request->names_restart) {
-        launch->spec.settings.policy.may_restart = !launch->spec.is_ephemeral;
-    }
-    TRY(launch_policy_build(&launch->spec.settings.policy, &policy));
+    ASSERT(guest_setup_has_share(setup) == launch->spec.has_share);
+    TRY(share_ticket_key(setup, secret_view(&launch->key), &launch->record.vm, &key));
     entropy_fill(entropy, sizeof entropy);
     status = ticket_seal(
         &(struct ticket_content){
             .nonce = VIEW_OF_ARRAY(launch->record.nonce),
-            .key = secret_view(&launch->key),
-            .policy = bytes_view(&policy),
-            .cust_sign = cust_sign,
+            .key = secret_view(&key),
+            .policy = policy,
+            .cust_sign = bytes_view(&launch->record.cust_sign),
             .is_strict = launch->record.strict.size > 0,
             .expiry_s = launch->record.sealed_at_s +
                         (launch->request->validity_s ?: TICKET_VALIDITY_DEFAULT_S),
@@ -40,8 +39,23 @@ static enum status ticket_make(struct launch_job *launch, struct view cust_sign,
     return status;
 }
 
+static enum status share_add(const struct launch_job *launch, const struct guest_secrets *secrets,
+                             struct view policy, struct guest_setup *setup)
+{
+    OWN(public_key) struct public_key *service = NULL;
+    uint8_t entropy[HPKE_ENTROPY_SIZE];
+    enum status status;
+
+    TRY(public_key_parse(vm_spec_share_key(&launch->spec), &service));
+    entropy_fill(entropy, sizeof entropy);
+    status = share_seal(setup, secrets,
+                        &(struct share_offer){launch->bundle->root.id, service, policy}, entropy);
+    secret_wipe(entropy, sizeof entropy);
+    return status;
+}
+
 static enum status setup_make(const struct launch_job *launch, const struct scope *scope,
-                              struct guest_setup **ret_setup)
+                              struct view policy, struct guest_setup **ret_setup)
 {
     const struct vm_spec *spec = &launch->spec;
     OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
@@ -51,6 +65,7 @@ static enum status setup_make(const struct launch_job *launch, const struct scop
     OWN(wiped_bytes) struct bytes boot_data = {0};
     struct boot_data boot = spec->boot;
     char host_name[NAME_LENGTH_MAX + 1];
+    struct guest_secrets secrets;
     struct guest_entropy entropy;
     enum status status;
 
@@ -65,20 +80,22 @@ static enum status setup_make(const struct launch_job *launch, const struct scop
     }
     TRY(private_key_public(session_identity(launch->session)->key, &cust_sign));
     TRY(vm_image_key(secret_view(&launch->source->key), &passphrase));
+    secrets = (struct guest_secrets){
+        .vm = launch->record.vm,
+        .nonce = VIEW_OF_ARRAY(launch->record.nonce),
+        .key = secret_view(&launch->key),
+        .image_key = secret_view(&passphrase),
+        .boot_data = bytes_view(&boot_data),
+        .owner_count = second_key ? 2 : 1,
+        .owners = {cust_sign, second_key},
+    };
     entropy_fill(&entropy, sizeof entropy);
-    status = guest_setup_seal(setup,
-                              &(struct guest_secrets){
-                                  .vm = launch->record.vm,
-                                  .nonce = VIEW_OF_ARRAY(launch->record.nonce),
-                                  .key = secret_view(&launch->key),
-                                  .image_key = secret_view(&passphrase),
-                                  .boot_data = bytes_view(&boot_data),
-                                  .owner_count = second_key ? 2 : 1,
-                                  .owners = {cust_sign, second_key},
-                              },
-                              scope, &entropy);
+    status = guest_setup_seal(setup, &secrets, scope, &entropy);
     secret_wipe(&entropy, sizeof entropy);
     TRY(status);
+    if (spec->has_share) {
+        TRY(share_add(launch, &secrets, policy, setup));
+    }
     *ret_setup = TAKE(setup);
     return STATUS_OK;
 }
@@ -89,7 +106,7 @@ static enum status record_make(struct launch_job *launch)
     const struct signer signer = signer_of_key(key);
     const struct scope scope = bundle_scope(launch->bundle);
     struct launch_record *record = &launch->record;
-    OWN(bytes) struct bytes ticket = {0}, image_signature = {0};
+    OWN(bytes) struct bytes ticket = {0}, policy = {0}, image_signature = {0};
     OWN(guest_setup) struct guest_setup *setup = NULL;
     const struct bytes bundle = TAKE(record->bundle), statement = TAKE(record->closed_members);
     const struct bytes strict = TAKE(record->strict);
@@ -113,10 +130,14 @@ static enum status record_make(struct launch_job *launch)
     secret_free(&launch->key);
     TRY(vm_key_derive(secret_view(&launch->source->key), bytes_view(&record->key_salt),
                       &launch->key));
-    if (!launch->has_first_format) {
-        TRY(setup_make(launch, &scope, &setup));
+    if (!launch->request->names_restart) {
+        launch->spec.settings.policy.may_restart = !launch->spec.is_ephemeral;
     }
-    TRY(ticket_make(launch, private_key_spki(key), &ticket));
+    TRY(launch_policy_build(&launch->spec.settings.policy, &policy));
+    if (!launch->has_first_format) {
+        TRY(setup_make(launch, &scope, bytes_view(&policy), &setup));
+    }
+    TRY(ticket_make(launch, setup, bytes_view(&policy), &ticket));
     /* Members and nodes accept only the launcher's signature, whoever has sealed the image. */
     TRY(image_manifest_sign(bytes_view(&record->image_manifest), &scope.perimeter_id, &signer,
                             &image_signature));

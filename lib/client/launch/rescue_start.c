@@ -96,16 +96,25 @@ static enum exit_code start_check(struct client_session *session, const struct v
 {
     const struct client_context *client = session_context(session);
     OWN(owned_vm) struct owned_vm owned = {0};
+    bool has_share;
 
     CLIENT_TRY(vm_target_find(session, target, result));
     CLIENT_TRY(vm_subject_of(client, what, result->vm, &result->subject));
     CLIENT_TRY(vm_owner_open(session, hex_digest(&result->subject.vm).text, &owned));
+    has_share = guest_setup_has_share(owned.request.guest);
     CLIENT_TRY(state_check(client, target->word, result->vm));
     /* A leader of an earlier release would ignore the image, and boot the VM's own disk. */
     CLIENT_TRY(session_require_level(session, what, RESCUE_LEVEL, "--rescue needs",
                                      "`tccpctl vm export` gets a copy of the disks without it"));
     CLIENT_TRY(image_check(session, request, source));
-    if (source->protection != PROTECTION_NONE || request->needs_closed_hosts) {
+    if (source->protection == PROTECTION_NEEDS_SHARE && !has_share) {
+        return client_fail(client, EXIT_FAILED,
+                           "nothing was sent; seal a rescue image that is not reserved",
+                           "cannot %s: it is reserved for VMs with a key share, and %s has none",
+                           what, owned.name);
+    }
+    /* With a share, the customer's side releases the key only to closed hosts. */
+    if (!has_share && (source->protection != PROTECTION_NONE || request->needs_closed_hosts)) {
         CLIENT_TRY(hosts_check(session, &owned, source->protection != PROTECTION_NONE));
     }
     if (digest_equal(&owned.request.image, &source->image.image) &&

@@ -100,10 +100,15 @@ static struct entry_name entry_name_of(const struct disk_source *source,
     return name;
 }
 
-static struct phrase entry_show(const char *title, bool is_closed, const char *options,
+static struct phrase entry_show(const char *title, enum image_protection kind, const char *options,
                                 const char *content)
 {
-    return phrase_of("%s-%s-%s-%s", title, is_closed ? "closed" : "ordinary", options, content);
+    static const char *const words[] = {[PROTECTION_NONE] = "ordinary",
+                                        [PROTECTION_REQUIRED] = "closed",
+                                        [PROTECTION_NEEDS_SHARE] = "share"};
+
+    ASSERT(kind != PROTECTION_UNKNOWN);
+    return phrase_of("%s-%s-%s-%s", title, words[kind], options, content);
 }
 
 /* Returns the time at which the newest image that matches was sealed, or 0. */
@@ -162,18 +167,51 @@ static enum exit_code entry_seal(const struct client_context *client, const char
 }
 
 /* A published image is no secret. The user's own disk may be one. */
+static bool was_sealed_secretly(const char *library, const struct disk_source *source,
+                                const struct seal_request *seal, enum image_protection kind)
+{
+    char other[PATH_MAX];
+
+    return !source->published &&
+           entry_find(library, entry_show("../*/*", kind, "*", entry_name_of(source, seal).content),
+                      other);
+}
+
+static enum exit_code share_exposure_check(const struct client_context *client, const char *library,
+                                           const struct disk_source *source,
+                                           const struct seal_request *seal, bool has_consent)
+{
+    const bool has_share = seal->protection == PROTECTION_NEEDS_SHARE;
+    const bool is_mixed = has_share
+                              ? was_sealed_secretly(library, source, seal, PROTECTION_NONE) ||
+                                    was_sealed_secretly(library, source, seal, PROTECTION_REQUIRED)
+                              : was_sealed_secretly(library, source, seal, PROTECTION_NEEDS_SHARE);
+
+    if (is_mixed && !has_share && !has_consent) {
+        return client_fail(client, EXIT_USAGE,
+                           "pass --share, or --no-share if the coordinator may read it",
+                           "%s was sealed for a VM with a key share before", source->title);
+    }
+    if (is_mixed) {
+        client_alert(client, "image-known-to-coordinator",
+                     "%s is the source of VMs with and without a key share, so the coordinator can "
+                     "read it",
+                     source->title);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_code exposure_check(const struct client_context *client, const char *library,
                                      const struct disk_source *source,
                                      const struct seal_request *seal, bool allows_ordinary_hosts)
 {
-    const struct phrase pattern =
-        entry_show("../*/*", !seal->needs_host_profile, "*", entry_name_of(source, seal).content);
-    char other[PATH_MAX];
+    const bool is_closed = seal->protection >= PROTECTION_REQUIRED;
 
-    if (source->published || !entry_find(library, pattern, other)) {
+    if (!was_sealed_secretly(library, source, seal,
+                             is_closed ? PROTECTION_NONE : PROTECTION_REQUIRED)) {
         return EXIT_DONE;
     }
-    if (!seal->needs_host_profile && !allows_ordinary_hosts) {
+    if (!is_closed && !allows_ordinary_hosts) {
         return client_fail(client, EXIT_USAGE,
                            "pass --needs-host-profile, or --allow-ordinary-hosts if the operator "
                            "may read it",
@@ -192,8 +230,8 @@ static enum exit_code source_identify(const struct client_context *client, const
                                       char ret_fallback[PATH_MAX])
 {
     const struct entry_name name = entry_name_of(source, seal);
-    const struct phrase pattern = entry_show(name.title, seal->needs_host_profile, name.options,
-                                             "????????????????????????????????");
+    const struct phrase pattern =
+        entry_show(name.title, seal->protection, name.options, "????????????????????????????????");
     struct client_context silent = *client;
     struct client_failure failure;
     enum exit_code exit_code;
@@ -217,7 +255,7 @@ static enum exit_code source_identify(const struct client_context *client, const
 }
 
 enum exit_code image_library_get(const struct client_context *client, struct disk_source *source,
-                                 struct seal_request seal, bool allows_ordinary_hosts,
+                                 struct seal_request seal, struct exposure_consent consent,
                                  char ret_directory[PATH_MAX])
 {
     OWN(fd) int lock = -1;
@@ -237,9 +275,10 @@ enum exit_code image_library_get(const struct client_context *client, struct dis
     if (*ret_directory) {
         return EXIT_DONE;
     }
-    CLIENT_TRY(exposure_check(client, library, source, &seal, allows_ordinary_hosts));
+    CLIENT_TRY(share_exposure_check(client, library, source, &seal, consent.to_coordinator));
+    CLIENT_TRY(exposure_check(client, library, source, &seal, consent.to_ordinary_hosts));
     name = entry_name_of(source, &seal);
-    pattern = entry_show(name.title, seal.needs_host_profile, name.options, name.content);
+    pattern = entry_show(name.title, seal.protection, name.options, name.content);
     if (!entry_find(library, pattern, ret_directory)) {
         CLIENT_TRY(library_lock(client, library, &lock));
     }
@@ -247,10 +286,9 @@ enum exit_code image_library_get(const struct client_context *client, struct dis
         client_note(client, "%s is sealed already", source->title);
         return EXIT_DONE;
     }
-    CLIENT_TRY(
-        path_in(client, library,
-                entry_show(name.title, seal.needs_host_profile, name.options, name.content).text,
-                ret_directory));
+    CLIENT_TRY(path_in(client, library,
+                       entry_show(name.title, seal.protection, name.options, name.content).text,
+                       ret_directory));
     seal.out = ret_directory;
     return entry_seal(client, library, source, seal);
 }

@@ -6,7 +6,8 @@
  * (u16)
  *
  * Format 2 is the same, for a VM that had a vTPM. Format 3 is only for a VM with a later machine
- * option, and ends with the whole set (u32).
+ * option, and ends with the whole set (u32). Format 4 is only for a VM with a key share, and adds
+ * the service's public key to format 3. Releases without shares therefore refuse to import it.
  */
 #ifndef TCCP_PROTOCOL_BACKUP_SETTINGS_H
 #define TCCP_PROTOCOL_BACKUP_SETTINGS_H

@@ -41,6 +41,16 @@ const struct vm_field vm_fields[] = {
      MEMBER(VM_FIELD_BYTES, second_key), .json_key = "second_key", .format = FEATURE_SETUP,
      /* It only says how the owners began, so the row "owner" speaks for it. */
      NOT_IN_BACKUPS(NULL)},
+    {"share", NULL,
+     "keep a share of the VM's key on your side, so that the coordinator alone cannot open the VM; "
+     "each start then waits for tccp-share or for this command; implies --needs-host-profile",
+     .off_key = "no-share",
+     .off_help = "use no key share, even if the source, the image or the context calls for one",
+     MEMBER(VM_FIELD_FLAG, has_share), .format = FEATURE_KEY_SHARE},
+    {"share-key", "FILE",
+     "like --share, for the service whose public key `tccp-share key` has printed to this file "
+     "(default: the context's share-key, or this machine's service)",
+     .type = VM_FIELD_SHARE_KEY, .format = FEATURE_KEY_SHARE},
     {"memory", "SIZE", "the memory size in whole MiB, such as 4G (default: the image's)",
      MEMBER(VM_FIELD_SIZE, machine.memory_size), .json_key = "memory_size",
      .format = FEATURE_SETUP},
@@ -87,6 +97,14 @@ const struct vm_spec_disk *vm_spec_find_disk(const struct vm_spec *spec, const c
         }
     }
     return NULL;
+}
+
+void vm_spec_set_share(struct vm_spec *spec, struct view service)
+{
+    ASSERT(service.size > 0 && service.size <= sizeof spec->share_key);
+    spec->has_share = true;
+    spec->share_key_size = (unsigned)service.size;
+    memcpy(spec->share_key, service.data, service.size);
 }
 
 static bool disks_equal(const struct vm_spec *one, const struct vm_spec *other)
@@ -195,6 +213,8 @@ bool vm_field_equal(const struct vm_field *field, const struct vm_spec *one,
     case VM_FIELD_FIREWALL:
         return (one->settings.network_count == 0 && other->settings.network_count == 0) ||
                firewall_equal(&one->firewall, &other->firewall);
+    case VM_FIELD_SHARE_KEY:
+        return view_equal(vm_spec_share_key(one), vm_spec_share_key(other));
     case VM_FIELD_DISKS:
         return disks_equal(one, other);
     case VM_FIELD_LABELS:

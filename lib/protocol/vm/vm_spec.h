@@ -42,6 +42,9 @@ struct vm_spec {
     struct boot_data boot;
     struct view second_key;       /* SubjectPublicKeyInfo */
     struct digest kernel_profile; /* the image's, or the one that an owner has added */
+    bool has_share;
+    uint8_t share_key[SPKI_SIZE_MAX]; /* of its service */
+    unsigned share_key_size;          /* 0: the launch chooses the service */
     unsigned disk_count;
     struct vm_spec_disk disks[SECOND_DISK_COUNT_MAX];
 
@@ -65,6 +68,7 @@ enum vm_field_type {
     VM_FIELD_POLICY,
     VM_FIELD_NETWORKS,
     VM_FIELD_FIREWALL,
+    VM_FIELD_SHARE_KEY,
     VM_FIELD_DISKS,
     VM_FIELD_LABELS,
     VM_FIELD_OWNERS,
@@ -84,7 +88,8 @@ struct vm_field {
     const char *key;      /* the option without its dashes, and the key in a `vm apply` file */
     const char *argument; /* for help; NULL for a switch */
     const char *help;     /* NULL if it is not an option of `vm launch` */
-    /* The switch with which an import or a copy leaves it out, or NULL. */
+    /* The switch with which an import or a copy leaves it out, or NULL. A launch has that of a
+     * flag too, because an image or a context can set the flag. */
     const char *off_key, *off_help;
     const char *json_key;   /* in `vm get`; NULL if it is not shown there */
     const char *column;     /* For VM_FIELD_OPTION: its heading there. */
@@ -116,6 +121,12 @@ bool vm_boot_equal(const struct boot_data *one, const struct boot_data *other);
 
 /* boot.host_name, or else the VM's name as a host name, which is written to `buffer`. */
 struct view vm_spec_host_name(const struct vm_spec *spec, char buffer[NAME_LENGTH_MAX + 1]);
+/* Gives the VM a key share, for the service with this SubjectPublicKeyInfo. */
+void vm_spec_set_share(struct vm_spec *spec, struct view service);
+static inline struct view vm_spec_share_key(const struct vm_spec *spec)
+{
+    return (struct view){spec->share_key, spec->share_key_size};
+}
 /* NULL if it has no data disk of that name. */
 const struct vm_spec_disk *vm_spec_find_disk(const struct vm_spec *spec, const char *name);
 

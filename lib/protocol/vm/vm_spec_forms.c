@@ -157,6 +157,9 @@ static struct vm_spec spec_of_request(const struct launch_request *request)
         spec.disk_size = setup->disk_size;
         spec.second_key = bytes_view(&setup->owners[1].key);
     }
+    if (guest_setup_has_share(setup)) {
+        vm_spec_set_share(&spec, bytes_view(&setup->share.service));
+    }
     return spec;
 }
 
