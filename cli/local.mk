@@ -240,6 +240,11 @@ CLEANFILES += $(man1_MANS)
 cli/tccpctl.1: cli/tccpctl$(EXEEXT)
 	$(AM_V_GEN)cli/tccpctl$(EXEEXT) help --man >$@.new && mv $@.new $@
 
+# tccp-share. It holds keys, so it links nothing of tccpctl.
+bin_PROGRAMS += cli/tccp-share
+cli_tccp_share_SOURCES = %D%/share/commands.h %D%/share/log_show.c %D%/share/main.c %D%/share/pin.c %D%/share/service.c
+cli_tccp_share_LDADD = $(VERSION_STAMP) $(LINK_SETTINGS)
+
 # tccp-ec2. Only its server needs libmicrohttpd.
 LINK_EC2 = cli/libec2.a $(LINK_CLI)
 noinst_LIBRARIES += cli/libec2.a

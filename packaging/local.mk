@@ -2,7 +2,7 @@
 SYSTEMD_UNITS = packaging/systemd/tcd.service packaging/systemd/nodeagent.service packaging/systemd/tccp-launcher.service
 noinst_DATA = $(SYSTEMD_UNITS)
 systemdunitdir = $(prefix)/lib/systemd/system
-USER_UNITS = packaging/systemd/tccp-site-backup@.service
+USER_UNITS = packaging/systemd/tccp-site-backup@.service packaging/systemd/tccp-share.service
 userunitdir = $(prefix)/lib/systemd/user
 dist_userunit_DATA = packaging/systemd/tccp-site-backup@.timer
 sysusersdir = $(prefix)/lib/sysusers.d
@@ -57,7 +57,7 @@ uninstall-local:
 	for unit in $(notdir $(SYSTEMD_UNITS)); do rm -f '$(DESTDIR)$(systemdunitdir)'/$$unit; done
 	for entry in $(COMPLETIONS); do rm -f '$(DESTDIR)$(datadir)'/$${entry#*:}; done
 
-dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5 docs/man/manifest.5
+dist_man_MANS += docs/man/tcd.8 docs/man/tcd.conf.5 docs/man/manifest.5 docs/man/tccp-share.1
 
 # tcd contains libraft, whose license requires the notice and both texts with every copy.
 dist_doc_DATA = LICENSE NOTICE docs/libraft/LGPL-3.0.txt docs/libraft/GPL-3.0.txt

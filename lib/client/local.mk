@@ -83,6 +83,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
 	%D%/session/session.c %D%/session/session.h \
 	%D%/session/trust.c %D%/session/trust.h \
+	%D%/share/share_answerer.c %D%/share/share_answerer.h \
 	%D%/share/share_log.c %D%/share/share_log.h \
 	%D%/share/share_manifest.c %D%/share/share_manifest.h \
 	%D%/share/share_state.c %D%/share/share_state.h \

@@ -50,7 +50,7 @@ install_all() {
 @test "installing replaces a tarball's files, creates the users, and neither enables nor starts anything" {
     inside 'mkdir -p /usr/share/man/man8; echo old | tee /usr/sbin/tcd >/usr/share/man/man8/tcd.8'
     install_all
-    inside 'for program in tcd nodeagent tccp-launcher tccpctl tccp-web tccp-ec2; do $program --version; done'
+    inside 'for program in tcd nodeagent tccp-launcher tccpctl tccp-web tccp-ec2 tccp-share; do $program --version; done'
     [ "$(inside 'ls /usr/share/man/man8/tcd.*')" = /usr/share/man/man8/tcd.8.gz ]
     inside 'runuser -u tccp-placement -- tccp-placement --help'
     inside 'id tccp-web; id -Gn tccp | grep -w tss'
@@ -64,6 +64,7 @@ install_all() {
 
 @test "the client's package has the status page, and the manual's package has its pages, uncompressed" {
     inside 'dpkg --listfiles tccp-cli | grep -x /usr/bin/tccp-web'
+    inside 'grep -x ExecStart=/usr/bin/tccp-share /usr/lib/systemd/user/tccp-share.service'
     inside 'cd /usr/share/doc/tccp-doc/html; ls index.html search-index.js docs/man/tccpctl.1.html LICENSE.txt'
 }
 
