@@ -167,7 +167,7 @@ static Tccp__VmHistory history_of(const struct vm_entry *entry)
 static uint64_t own_capabilities(const struct vms *vms, const struct resources *resources)
 {
     const struct storage *shared = vms->config.shared_storage;
-    uint64_t set = CAPABILITY_BACKUP_CHECKS | CAPABILITY_IN_PLACE_RESTORES |
+    uint64_t set = CAPABILITY_BACKUP_CHECKS | CAPABILITY_IN_PLACE_RESTORES | CAPABILITY_KEY_SHARES |
                    CAPABILITY_RESTORE_CHECKS | CAPABILITY_THIN_SNAPSHOTS;
 
     set |= resources->has_vtpm ? CAPABILITY_VTPM : 0;
