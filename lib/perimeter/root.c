@@ -124,5 +124,3 @@ enum status root_parse(struct view bytes, struct perimeter_root *ret_root,
     *ret_root = root;
     return STATUS_OK;
 }
-
-/* The keys as protobuf-c wants them. STATUS_MALFORMED when they are too many. */
