@@ -479,7 +479,11 @@ bool entry_has_unused_memory(const struct vm_entry *entry)
 
 void entry_use_memory(struct vm_entry *entry)
 {
-    struct disk_client *store = entry->suspender ? disk_set_memory_store(entry->disks) : NULL;
+    /* The coordinator can keep a new agent from making a suspender, so the format counts too. */
+    const bool may_have_memory =
+        entry->suspender ||
+        (entry->disks && entry->guest && guest_format_has(entry->guest->version, FEATURE_SUSPEND));
+    struct disk_client *store = may_have_memory ? disk_set_memory_store(entry->disks) : NULL;
 
     if (entry_has_unused_memory(entry)) {
         step_log(entry->suspender, "memory-used");
