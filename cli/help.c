@@ -343,9 +343,10 @@ void help_man(FILE *file)
         file,
         ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
         "addr (a list), perimeter, succession-pin, identity, passphrase-command, format, "
-        "needs-host-profile and needs-strict. With the last two, launches and proofs require the "
-        "host "
-        "profile or strict mode unless you pass \\-\\-allow\\-ordinary\\-hosts.\n.TP\n.I "
+        "needs-share, share-key, needs-host-profile and needs-strict. With the last two, launches "
+        "and proofs require the host profile or strict mode unless you pass "
+        "\\-\\-allow\\-ordinary\\-hosts. With needs-share, new VMs get a key share unless you pass "
+        "\\-\\-no\\-share; share-key names the file with its service's public key.\n.TP\n.I "
         "~/.local/state/tccp/\nThe newest succession, epoch, manifest version and audit log head "
         "that tccpctl has seen of each perimeter. It refuses anything older. It also "
         "records which perimeters have had closed members. Its directory keys/ has the "

@@ -224,6 +224,7 @@ cli_libcli_a_SOURCES = \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_rekey.c %D%/vm/vm_rekey.h \
 	%D%/vm/vm_several.c %D%/vm/vm_several.h \
+	%D%/vm/vm_share.c \
 	%D%/vm/vm_show.c \
 	%D%/vm/vm_tpm.c
 cli_libcli_a_CFLAGS = $(AM_CFLAGS) $(LIBUV_CFLAGS) $(ARCHIVE_CFLAGS) $(P11_KIT_CFLAGS)

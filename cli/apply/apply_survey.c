@@ -167,8 +167,8 @@ static enum status vm_compare(struct apply_survey *survey, struct refusal *ret_r
         wanted->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
     }
     /* It may likewise have required a share, and have chosen the service. */
-    if (actual.has_share && !request->share.is_declined &&
-        wanted->share_key_size == 0) {
+    wanted->has_share |= request->share.context_demands && !request->share.is_declined;
+    if (actual.has_share && !request->share.is_declined && wanted->share_key_size == 0) {
         vm_spec_set_share(wanted, vm_spec_share_key(&actual));
     }
     /* These defaults are not compared: a disk may have grown, and a renamed VM keeps its host name.

@@ -81,7 +81,9 @@ bool setting_needs_share(const struct cli *cli)
 
 const char *setting_share_key(const struct cli *cli)
 {
-    return user_setting(CLI_SETTINGS(cli), "TCCP_SHARE_KEY", "share-key");
+    const bool is_set = cli->context && config_has(cli->context, "share-key");
+
+    return is_set ? config_string(cli->context, "share-key") : NULL;
 }
 
 static const char *setting_defaults(const struct cli *cli)

@@ -8,6 +8,7 @@
 #include "lib/client/base/size_text.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_owner.h"
+#include "lib/client/vm/vm_wait.h"
 
 #include <unistd.h>
 
@@ -166,6 +167,9 @@ static enum exit_code watch_run(struct watch *watch)
     if (exit_code == EXIT_DONE) {
         watch->session = session;
         exit_code = vm_owner_open(session, argument_at(watch->cli, 0), &watch->vm);
+    }
+    if (exit_code == EXIT_DONE) {
+        exit_code = vm_wait_for_share(session, watch->vm.status);
     }
     if (exit_code == EXIT_DONE && watch->follows && vm_is_in(watch->vm.status, WIRE_VM_PAUSED)) {
         note(watch->cli, "%s is paused and does not respond; %s", watch->vm.name,

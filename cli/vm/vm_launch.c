@@ -15,6 +15,7 @@
 #include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/unfinished_launch.h"
 #include "lib/client/vm/vm_protection.h"
+#include "lib/client/vm/vm_share.h"
 
 #include <stdio.h>
 
@@ -186,6 +187,9 @@ static enum exit_code launch_run(const struct cli *cli, struct client_session *s
     }
     CLI_TRY(launch_perform(session, &launch));
     CLI_TRY(launch_finish(cli, session, &launch));
+    if (launch.spec.has_share) {
+        CLI_TRY(share_service_report(session, &launch.record.vm));
+    }
     if (!setting_waits(cli)) {
         return launched_show(cli, &launch);
     }

@@ -28,6 +28,7 @@ static const struct column columns[] = {
     {"ROLLBACK", "rollback", 0},
     {"ROLLBACK SUSPECTED", "rollback_suspected_at", COLUMN_ALONE},
     {"STRICT", "strict", 0},
+    {"KEY SHARE", "key_share", COLUMN_WIDE},
     {"DEVELOPMENT", "development", 0},
     {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
     {"TREE SIZE", "tree_size", COLUMN_WIDE},
@@ -56,6 +57,7 @@ void protection_set(const struct cli *cli, struct value *object,
     value_set_string(object, "protection",
                      is_for_people(cli) ? vm_protection_word(protection)
                                         : vm_protection_code(protection));
+    value_set_bool(object, "key_share", protection->has_share);
     value_set_string(object, "protection_text", vm_protection_sentence(protection, name).text);
 }
 

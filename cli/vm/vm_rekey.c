@@ -4,6 +4,7 @@
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
 #include "cli/disk/disk_deletion.h"
+#include "cli/vm/spec_reader.h"
 #include "cli/vm/vm_proof.h"
 
 #include "lib/client/backup/rekey.h"
@@ -12,6 +13,8 @@
 
 static enum exit_code rekey_prepare(const struct cli *cli, const char *word, struct rekey *rekey)
 {
+    const struct spec_text given = spec_text_of_options(cli);
+
     rekey->out = option_value(cli, "out");
     rekey->from = option_value(cli, "from");
     rekey->image = option_value(cli, "image");
@@ -20,10 +23,31 @@ static enum exit_code rekey_prepare(const struct cli *cli, const char *word, str
         .allows_ordinary_hosts = option_is_set(cli, "allow-ordinary-hosts"),
         .context_needs_host_profile = setting_needs_host_profile(cli),
         .context_is_from_join = setting_has_join_defaults(cli),
-        .proof_demand = profile_demand_of(spec_text_of_options(cli)),
+        .proof_demand = profile_demand_of(given),
     };
+    CLI_TRY(share_options_read(&given, &rekey->launch));
     CLI_TRY(grace_read(cli, true, &rekey->grace_ms));
     return rekey_open(rekey, word);
+}
+
+static void share_change_list(const struct client_context *telling, const struct rekey *rekey)
+{
+    const struct guest_setup *old = rekey->old.request.guest;
+    const struct digest service = sha256(bytes_view(&old->share.service));
+
+    if (!guest_setup_has_share(old)) {
+        if (rekey_gives_share(rekey)) {
+            client_note(telling, "  - it gets a key share, but WHAT ITS OLD DISKS AND BACKUPS HELD "
+                                 "STAYS READABLE WITH THE SEED");
+        }
+    } else if (!rekey_gives_share(rekey)) {
+        client_note(telling, "  - it loses its key share, so THE COORDINATOR CAN OPEN IT");
+    } else if (!rekey->launch.spec.has_share) {
+        client_note(telling,
+                    "  - its new key share goes to the same service (%s); --share or --share-key "
+                    "chooses another",
+                    hex_short(digest_view(&service)).text);
+    }
 }
 
 static void changes_list(const struct cli *cli, const struct rekey *rekey)
@@ -39,6 +63,7 @@ static void changes_list(const struct cli *cli, const struct rekey *rekey)
                 "  - its user data, health subscriptions and console log are dropped\n"
                 "  - its SSH keys stay, and detached disks keep their old keys",
                 vm->name);
+    share_change_list(&telling, rekey);
     if (vm->vtpm) {
         client_note(&telling, "  - its vTPM is new, so ALL THAT IS SEALED TO THE OLD ONE IS LOST");
     }
@@ -100,13 +125,23 @@ static enum exit_code in_new_session(const struct cli *cli, struct rekey *rekey,
     return exit_code;
 }
 
+/* A rekey that is continued without it would make another kind of successor. */
+static struct phrase share_option_show(const struct cli *cli)
+{
+    if (option_is_set(cli, "share-key")) {
+        return phrase_of(" --share-key %s", option_value(cli, "share-key"));
+    }
+    return phrase_of("%s%s", option_is_set(cli, "share") ? " --share" : "",
+                     option_is_set(cli, "no-share") ? " --no-share" : "");
+}
+
 static enum exit_code rekey_perform(const struct cli *cli, struct rekey *rekey)
 {
     const struct hex_short id = hex_short(digest_view(&rekey->old.id));
     const struct phrase hint =
-        phrase_of("if `tccpctl vm get %s` shows an unfinished rekey, `tccpctl vm rekey %s` "
+        phrase_of("if `tccpctl vm get %s` shows an unfinished rekey, `tccpctl vm rekey %s%s` "
                   "continues it, and --cancel goes back to the old VM",
-                  id.text, id.text);
+                  id.text, id.text, share_option_show(cli).text);
     enum exit_code exit_code;
 
     cli_set_interrupt_hint(hint.text);
@@ -193,6 +228,11 @@ OPTIONS(rekey_options) = {
     {"from", 0, "DIR", "as for `vm export`: where the nodes' export directory is mounted"},
     {"image", 0, "DIR", "as for `vm export`: the directory with the VM's image"},
     {"allow-ordinary-hosts", 0, NULL, "do not add the host profile to a VM that lacks it"},
+    {"share", 0, NULL,
+     "give the new VM a key share for this machine's service (default: keep the old VM's service, "
+     "if it has one); what the old disks and backups held stays readable with the seed"},
+    {"share-key", 0, "FILE", "like --share, for the service with this public key"},
+    {"no-share", 0, NULL, "give the new VM no key share, even if the old one has one"},
     ERASE_NOW_OPTION,
     OPTIONS_END,
 };

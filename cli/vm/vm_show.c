@@ -19,6 +19,7 @@
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_owner.h"
+#include "lib/client/vm/vm_share.h"
 #include "lib/client/vm/vm_verify.h"
 #include "lib/protocol/vm/vm_labels.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
@@ -96,6 +97,7 @@ static const struct column summary_columns[] = {
     {"DATA DISKS", "second_disks", 0},
     {"BACKED UP", "backed_up_at", 0},
     {"BACKUP PROBLEM", "backup_problem", 0},
+    {"SHARE SERVICE", "share_text", 0},
     {"OPTIONS", "options", 0},
     {"LABELS", "labels", 0},
     {"NODE", "node", 0},
@@ -164,6 +166,12 @@ static const struct answer_rule vm_rules[] = {
     {"rekey_phase", .show = SHOW_IF_SET},
     {"rekey_peer", .show = SHOW_IF_SET},
     {"rekey_was_running", .show = SHOW_NEVER},
+    {"share_service", .show = SHOW_IF_SET},
+    {"share_service_connected", .show = SHOW_IF_SET, .set_with = "share_service"},
+    {"share_waits_since_s", .show = SHOW_IF_SET},
+    {"share_waiting_node", .show = SHOW_IF_SET},
+    {"share_denial", .show = SHOW_IF_SET},
+    {"share_denial_detail", .show = SHOW_IF_SET},
     {"origin", .show = SHOW_NEVER},
     {"backup_problem", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
@@ -285,8 +293,8 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
         value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
     }
     /* All other remarks come from the node, and are out of date if that is silent. A hang
-     * matters more than any of them. */
-    if (wire_run_is_in_doubt(vm)) {
+     * or a missing key share matters more than any of them. */
+    if (wire_run_is_in_doubt(vm) || vm_waits_for_share(vm)) {
         value_set(object, "detail",
                   value_format("%s%s", vm->stop_pending ? "is being stopped; " : "", vm->detail));
     } else if (migration_progress_of(vm) && !*vm->detail) {
@@ -539,6 +547,12 @@ static void next_set(const struct client_session *session, struct value *object,
                          "and the VM's --after time have run out");
         return;
     }
+    if (vm_waits_for_share(vm)) {
+        value_set(object, "next",
+                  value_format("its customer runs `tccp-share`, or `tccpctl vm share answer %s`",
+                               hex_short(protobuf_view(vm->vm)).text));
+        return;
+    }
     if (*vm->run_condition) {
         value_set_string(
             object, "next",
@@ -581,6 +595,11 @@ static void summary_set(struct value *object, const Tccp__VmStatus *vm)
         }
     }
     value_set(object, "options", options);
+    if (vm->share_service.len > 0) {
+        value_set(object, "share_text",
+                  value_format("%s, %s", hex_short(protobuf_view(vm->share_service)).text,
+                               vm->share_service_connected ? "connected" : "NOT connected"));
+    }
     if (vm->n_actions > 0) {
         const Tccp__VmActionStatus *last = vm->actions[vm->n_actions - 1];
 

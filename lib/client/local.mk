@@ -115,6 +115,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_protection.c %D%/vm/vm_protection.h \
 	%D%/vm/vm_query.c %D%/vm/vm_query.h \
+	%D%/vm/vm_share.c %D%/vm/vm_share.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \
 	%D%/vm/vm_verify.c %D%/vm/vm_verify.h \

@@ -15,7 +15,7 @@
  *                                 needs-host-profile = true
  *                                 needs-strict = true
  *                                 needs-share = true
- *                TCCP_SHARE_KEY   share-key = "/path/share.pub"
+ *                                 share-key = "/path/share.pub"
  *                 TCCP_DEFAULTS   defaults = "0.5"              those of `tccpctl join`
  *             TCCP_IMAGE_MIRROR   image-mirror = "https://..."
  */

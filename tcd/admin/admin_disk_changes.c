@@ -132,6 +132,9 @@ static enum status deed_check(const struct admin_session *session, const struct 
 
     TRY(disk_deed_check(bytes, authority_scope(session->admin->keyring->authority), &deed, ret_id,
                         refusal));
+    if (deed.needs_share && registry_level(admin_registry(session->admin)) < LEVEL_FIFTH_FORMAT) {
+        return refuse(refusal, REFUSAL_LEVEL, "a disk for VMs with a key share");
+    }
     for (unsigned i = 0; i < deed.owner_count; i++) {
         owners[i] = sha256(deed.owners[i].key);
     }

@@ -92,6 +92,9 @@ static void field_draw(const struct vm_field *field, struct vm_spec *spec)
     case VM_FIELD_FIREWALL:
         assert_ok(firewall_parse(draw(2) ? "tcp/443,icmp" : "udp/53", &spec->firewall, NULL));
         break;
+    case VM_FIELD_SHARE_KEY:
+        spec->has_share = true;
+        break;
     case VM_FIELD_DISKS:
         *spec->disks = vm_spec_of_image(&world.vm->manifest).disks[draw(2)];
         spec->disk_count = 1;
@@ -126,6 +129,11 @@ static void spec_draw(struct vm_spec *spec)
             field_draw(field, spec);
         }
     }
+    /* A launch chooses the service, and adds the host profile. */
+    if (spec->has_share) {
+        vm_spec_set_share(spec, public_key_spki(world.vm->peer_public));
+        spec->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
+    }
     if (spec->disk_count > 0 || (spec->machine.options & MACHINE_VTPM) ||
         spec->schedule.has_bucket) {
         spec->is_ephemeral = false;
@@ -149,7 +157,7 @@ static void node_runs(unsigned node, unsigned format)
     struct command host = fixture_storage(&world.core, node, "nas", 0);
 
     host.host_reported.guest_version = format;
-    host.host_reported.capabilities |= CAPABILITY_VTPM;
+    host.host_reported.capabilities |= CAPABILITY_VTPM | CAPABILITY_KEY_SHARES;
     fixture_must(&world.core, host);
 }
 

@@ -5,6 +5,7 @@
 #include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
 #include "lib/base/table.h"
+#include "lib/client/vm/vm_share.h"
 #include "lib/transport/timer.h"
 
 #include <pthread.h>
@@ -110,6 +111,14 @@ static enum status step_run(struct ec2_keeper *keeper, const struct ec2_task *ta
     return status;
 }
 
+/* Only an instance's own VM is answered for, and not a candidate that merely has its name. */
+static bool waits_for_share(const struct ec2_cloud *cloud, const Tccp__Ec2Record *instance)
+{
+    const Tccp__VmStatus *vm = ec2_cloud_vm(cloud, instance);
+
+    return vm && vm_waits_for_share(vm);
+}
+
 /* Returns whether steps remain. One that has failed is left to the next scan, and so is one that
  * somebody else keeps undoing. */
 static bool turn_take(struct ec2_keeper *keeper, const char *id)
@@ -117,6 +126,7 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
     const struct ec2_site *site = keeper->site;
     struct ec2_error error = {.code = ""};
     OWN(ec2_cloud) struct ec2_cloud cloud = {.site = site, .error = &error};
+    OWN(share_turn) struct share_turn share = {0};
     const uint64_t begun_ms = time_boot_ms();
     unsigned failed = 0, step_count = 0;
 
@@ -135,6 +145,11 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
             return false;
         }
         task.vm = ec2_cloud_candidate(&cloud, task.instance);
+        if (waits_for_share(&cloud, task.instance) &&
+            ec2_cloud_check(&cloud, share_turn_take(&share, cloud.session, task.vm)) != STATUS_OK) {
+            failure_log(id, &error);
+            return false;
+        }
         due = ec2_steps_due(task.records, task.instance, task.vm, now_s()) & ~failed;
         if (due == 0 || step_count == TURN_STEP_COUNT_MAX) {
             return false;
@@ -177,7 +192,8 @@ static void scan(struct ec2_keeper *keeper)
         return;
     }
     for (; instance; instance = ec2_record_next(snapshot->records, EC2_INSTANCE, &cursor)) {
-        if (ec2_steps_due(snapshot->records, instance, ec2_cloud_candidate(&cloud, instance),
+        if (waits_for_share(&cloud, instance) ||
+            ec2_steps_due(snapshot->records, instance, ec2_cloud_candidate(&cloud, instance),
                           now_s()) != 0) {
             ec2_keeper_wake(keeper, instance->id);
         }

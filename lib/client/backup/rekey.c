@@ -150,6 +150,14 @@ static enum exit_code export_open(const struct rekey *rekey, const char *word, c
     return backup_export_open(rekey->session, ret_request, ret_backup);
 }
 
+bool rekey_gives_share(const struct rekey *rekey)
+{
+    const struct vm_launch_request *launch = &rekey->launch;
+
+    return !launch->share.is_declined && (launch->spec.has_share || launch->share.context_demands ||
+                                          guest_setup_has_share(rekey->old.request.guest));
+}
+
 /* This alone decides what the successor is. The result points into the export and the old VM. */
 static enum exit_code successor_specify(const struct rekey *rekey,
                                         const struct backup_export *backup,
@@ -160,6 +168,11 @@ static enum exit_code successor_specify(const struct rekey *rekey,
     *ret_request = rekey->launch;
     *spec = *backup_export_spec(backup);
     CLIENT_TRY(vm_extras_read(rekey->session, &rekey->old, spec, NULL));
+    if (rekey->launch.spec.has_share || rekey->launch.share.is_declined) {
+        spec->has_share = rekey->launch.spec.has_share;
+        spec->share_key_size = rekey->launch.spec.share_key_size;
+        memcpy(spec->share_key, rekey->launch.spec.share_key, sizeof spec->share_key);
+    }
     /* The user data has run on these disks. */
     spec->boot.user_data = (struct view){0};
     /* The last step moves the schedule, together with the backups. */
@@ -320,6 +333,11 @@ static enum exit_code successor_open(struct rekey *rekey)
                            "no present administrator of %s has launched its successor",
                            rekey->old.name);
     }
+    if (rekey_gives_share(rekey) && !guest_setup_has_share(rekey->successor.request.guest)) {
+        return client_fail(session_context(rekey->session), EXIT_UNTRUSTED,
+                           "--cancel goes back to the old VM, and --no-share accepts the new one",
+                           "the successor of %s has no key share", rekey->old.name);
+    }
     return EXIT_DONE;
 }
 
@@ -331,6 +349,9 @@ static enum exit_code finish(struct rekey *rekey)
     struct verified_proof proof;
 
     CLIENT_TRY(successor_open(rekey));
+    if (guest_setup_has_share(rekey->successor.request.guest)) {
+        CLIENT_TRY(share_service_report(rekey->session, &rekey->successor.id));
+    }
     client_note(client, "starting the new VM, whose node verifies its disks ...");
     CLIENT_TRY(vm_start(rekey, &rekey->successor));
     CLIENT_TRY(client_proof_get(rekey->session, hex_digest(&rekey->successor.id).text, true,

@@ -41,5 +41,7 @@ enum exit_code rekey_cancel(struct rekey *rekey);
 /* The image and the user data of the first VM that this one has replaced. If there is none, the
  * result has the VM's own image, and zeroes. */
 struct vm_origin owned_vm_origin(const struct owned_vm *vm);
+/* Whether the successor has to have a key share. */
+bool rekey_gives_share(const struct rekey *rekey);
 
 #endif

@@ -38,6 +38,7 @@ enum status proof_basis_check(const struct proof_basis *basis, const struct laun
 
     memcpy(expectation.nonce, record->nonce, sizeof expectation.nonce);
     TRY(launch_proof_check(proof, &expectation, ret_verdict, ret_refusal));
+    ret_verdict->has_share = launch_record_has_share(record);
     /* Root on an ordinary member can sign any report, so the key holders have to vouch for it. */
     if (report->development || !basis->is_closed) {
         report->closed_hosts = false;

@@ -208,6 +208,12 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     CLIENT_TRY(storage_check(client, goal.what, disk, job.vm.status));
     status = disk_key_open(&job.vm, disk, &job.key, &refusal);
     CLIENT_TRY(client_check_either(client, goal.what, status, &refusal));
+    if (disk_key_check_share(&job.key, &job.vm, &refusal) != STATUS_OK) {
+        return client_refuse_with(
+            client, goal.what, &refusal,
+            "attach it to a VM like its last one; `tccpctl vm rekey` of that VM, with --share or "
+            "--no-share, then copies it under a new key");
+    }
     if (owner_table_find(&job.key.owners.table, &job.key.stranger).role == OWNER_ADMIN) {
         client_alert(client, "disk-key-shared",
                      "the key %s, which is not an owner of %s, also has access to the disk's key; "

@@ -46,8 +46,10 @@ enum status disk_key_make(const struct owned_vm *vm, const char *name, struct di
     TRY(secret_new(VM_KEY_SIZE, &key->key));
     entropy_fill(key->key.data, key->key.size);
     entropy_fill(&entropy, sizeof entropy);
-    status = disk_deed_make(&(struct disk_deed_content){name, secret_view(&key->key), maker, other},
-                            &vm->scope, &entropy, &key->deed, &key->id);
+    key->needs_share = guest_setup_has_share(setup);
+    status = disk_deed_make(
+        &(struct disk_deed_content){name, secret_view(&key->key), maker, other, key->needs_share},
+        &vm->scope, &entropy, &key->deed, &key->id);
     secret_wipe(&entropy, sizeof entropy);
     return status == STATUS_OK && is_listed ? owner_list_copy(vm, key) : status;
 }
@@ -82,6 +84,7 @@ static enum status unlock(const struct client_context *client, const struct scop
     }
     initial = owner_list_of_deed(&key->id, &deed);
     key->maker = initial.table.first;
+    key->needs_share = deed.needs_share;
     TRY(owner_list_verify(protobuf_view(disk->owner_list), &initial, &scope.perimeter_id,
                           &key->owners, refusal));
     status = client ? owner_memory_check(client, &key->owners, refusal) : STATUS_OK;
@@ -147,6 +150,29 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                       "%s was launched by a key that is not an owner of the disk %s", vm->name,
                       key->name);
+    }
+    return STATUS_OK;
+}
+
+enum status disk_key_check_share(const struct disk_key *key, const struct owned_vm *vm,
+                                 struct refusal *ret_refusal)
+{
+    const struct owner_list launchers = owner_list_of_launch(&vm->id, vm->request.guest);
+
+    if (key->needs_share != guest_setup_has_share(vm->request.guest)) {
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
+                      key->needs_share ? "the disk %s is for VMs with a key share, and %s has none"
+                                       : "the coordinator has had the key of the disk %s, and %s "
+                                         "has a key share",
+                      key->name, vm->name);
+    }
+    /* The coordinator can sign a deed too, and its word on the first owner does not count here. */
+    if (key->needs_share && !is_admin(&vm->owners.table, &key->maker) &&
+        !is_admin(&launchers.table, &key->maker) &&
+        !owner_list_has_had_first(&vm->owners, &key->maker)) {
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
+                      "the disk %s was added by the key %s, which is not an administrator of %s",
+                      key->name, hex_short(digest_view(&key->maker)).text, vm->name);
     }
     return STATUS_OK;
 }

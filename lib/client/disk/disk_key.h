@@ -17,6 +17,7 @@ struct disk_key {
     struct digest stranger;   /* a key id that has this key, but does not own the VM; or zeroes */
     struct bytes owner_list;  /* of one that was made here, if its VM has a list */
     struct owner_list owners; /* of one that was listed; it points into the listing */
+    bool needs_share;         /* from its deed */
     bool accepts_other_owners, has_other_owners; /* as in struct owned_vm */
 };
 void disk_key_free(struct disk_key *key);
@@ -36,6 +37,12 @@ WARN_UNUSED enum status disk_key_unlock(const struct client_session *session,
  * has chosen, and no stranger's VM is to get the key. *key as above. */
 WARN_UNUSED enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                                       struct disk_key *key, struct refusal *refusal);
+/* SHARE-7: whether a disk that was opened may go to this VM. A VM without a share would give the
+ * key to the coordinator, and one with a share must use no key that the coordinator knows. There is
+ * no exception, because the coordinator could hide any later record of it. Refusal: NOT_AUTHORIZED.
+ */
+WARN_UNUSED enum status disk_key_check_share(const struct disk_key *key, const struct owned_vm *vm,
+                                             struct refusal *ret_refusal);
 /* For the VM's node. */
 WARN_UNUSED enum status disk_key_box(const struct disk_key *key, const struct owned_vm *vm,
                                      struct bytes *ret_box);

@@ -94,6 +94,11 @@ static void announce(const struct launch_job *launch)
                 "after a reboot of its node, %s stays down until tccp-share or `tccpctl vm share "
                 "answer` answers for it",
                 name);
+    if (source->is_backup && !source->spec.has_share &&
+        digest_is_zero(&launch->request->predecessor)) {
+        client_warn(launch->client, "source-had-no-share",
+                    "what the disks and backups of its source held stays readable with the seed");
+    }
     if (image_was_launched_without_share(source->image.path)) {
         client_alert(launch->client, "image-known-to-coordinator",
                      "a VM without a key share was launched from %s, so the coordinator can read "

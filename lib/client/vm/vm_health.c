@@ -102,6 +102,9 @@ enum exit_code client_health_attest(struct client_session *session, const char *
         entropy_fill(request.nonce.bytes, sizeof request.nonce.bytes);
     }
     CLIENT_TRY(vm_owner_open(session, word, &result->vm));
+    if (!request.stops) {
+        CLIENT_TRY(vm_wait_for_share(session, result->vm.status));
+    }
     if (request.stops || request.period_s > 0) {
         CLIENT_TRY(subscribe(session, word, &result->vm, &request, &result->change));
     }

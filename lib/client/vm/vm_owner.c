@@ -88,9 +88,12 @@ static enum status settings_verify(const struct client_session *session, struct 
         /* A read-only home directory must not lock the owner out. */
         (void)(owned->is_change_void || policy_memory_raise(session, &owned->change));
     } else {
+        const struct guest_setup *setup = owned->request.guest;
+        const struct view policy = guest_setup_has_share(setup) ? bytes_view(&setup->share.policy)
+                                                                : protobuf_view(vm->launch_policy);
+
         owned->settings = vm_settings_of_request(&owned->request);
-        owned->has_policy = launch_policy_parse(protobuf_view(vm->launch_policy),
-                                                &owned->settings.policy, NULL) == STATUS_OK;
+        owned->has_policy = launch_policy_parse(policy, &owned->settings.policy, NULL) == STATUS_OK;
     }
     owned->name = owned->settings.name;
     return STATUS_OK;

@@ -3,14 +3,14 @@
 #include "lib/protocol/vm/launch_request.h"
 
 static const struct {
-    const char *code, *word;
+    const char *code, *word, *word_with_share;
 } levels[] = {
-    [PROTECTION_UNVERIFIED] = {"unverified", "unverified"},
+    [PROTECTION_UNVERIFIED] = {"unverified", "unverified", "key share"},
     [PROTECTION_FAILED] = {"failed", "PROOF FAILED"},
     [PROTECTION_DEVELOPMENT] = {"development", "root can read"},
     [PROTECTION_ORDINARY] = {"ordinary", "root can read"},
-    [PROTECTION_CLOSED] = {"closed", "closed hosts"},
-    [PROTECTION_STRICT] = {"strict", "strict"},
+    [PROTECTION_CLOSED] = {"closed", "closed hosts", "closed, share"},
+    [PROTECTION_STRICT] = {"strict", "strict", "strict, share"},
 };
 
 static const struct {
@@ -27,6 +27,7 @@ struct vm_protection vm_protection_of_verdict(const struct launch_verdict *verdi
     const struct launch_report *report = &verdict->report;
     struct vm_protection protection = {
         .level = PROTECTION_ORDINARY,
+        .has_share = verdict->has_share,
         .generation = report->fields.generation,
         .is_rescue = !digest_is_zero(&report->fields.rescue_image),
     };
@@ -46,7 +47,9 @@ bool vm_protection_is_protected(const struct vm_protection *protection)
 
 const char *vm_protection_word(const struct vm_protection *protection)
 {
-    return levels[protection->level].word;
+    const char *with_share = levels[protection->level].word_with_share;
+
+    return protection->has_share && with_share ? with_share : levels[protection->level].word;
 }
 
 const char *vm_protection_code(const struct vm_protection *protection)
@@ -59,7 +62,7 @@ const char *vm_protection_gap_code(const struct vm_protection *protection)
     return protection->level == PROTECTION_UNVERIFIED ? gaps[protection->gap].code : NULL;
 }
 
-struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name)
+static struct phrase hosts_sentence(const struct vm_protection *protection, const char *name)
 {
     const bool is_past = protection->has_ended || protection->is_saved;
     const char *runs = is_past ? "ran" : "runs";
@@ -91,4 +94,12 @@ struct phrase vm_protection_sentence(const struct vm_protection *protection, con
         break;
     }
     return phrase_of("Who can read %s is not verified: %s.", name, gaps[protection->gap].reason);
+}
+
+struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name)
+{
+    return phrase_of("%s%s", hosts_sentence(protection, name).text,
+                     protection->has_share
+                         ? " With its key share, the coordinator alone cannot open this VM."
+                         : "");
 }

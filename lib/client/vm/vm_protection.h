@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - Only a verdict that this client has verified with the VM's key yields a protected level.
+ * - Only a request that this client has made or authenticated shows a key share.
  * - A value of zeroes is not protected.
  */
 #ifndef TCCP_CLIENT_VM_PROTECTION_H
@@ -32,6 +33,7 @@ enum protection_gap {
 struct vm_protection {
     enum protection_level level;
     enum protection_gap gap; /* only with PROTECTION_UNVERIFIED */
+    bool has_share;
     /* The rest is set only if a proof was verified. */
     uint64_t generation;
     uint64_t verified_at_s; /* 0 in the result of vm_protection_of_verdict() */
@@ -51,7 +53,7 @@ const char *vm_protection_word(const struct vm_protection *protection);
 const char *vm_protection_code(const struct vm_protection *protection);
 /* Stable, for JSON: "no-key", "old-format", "not-running" or "no-proof". NULL unless unverified. */
 const char *vm_protection_gap_code(const struct vm_protection *protection);
-/* One sentence, with its full stop. `name` is the VM's. */
+/* One sentence, with its full stop, and another for a key share. `name` is the VM's. */
 struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name);
 
 #endif

@@ -3,6 +3,7 @@
 #include "lib/client/vm/console_stream.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_owner.h"
+#include "lib/client/vm/vm_wait.h"
 
 #define HINT_TO_RETRY "try again; if the problem persists, tell the operator"
 
@@ -70,6 +71,7 @@ static enum exit_code query_run(struct query *query, const char *word,
     query->what = phrase_of("read the %s of %s", query->subject, vm.name);
     CLIENT_TRY(vm_subject_of(client, query->what.text, vm.status, ret_subject));
     CLIENT_TRY(vm_check(query, vm.status, word));
+    CLIENT_TRY(vm_wait_for_share(query->session, vm.status));
     CLIENT_TRY(console_stream_open(&(struct console_stream_config){.session = query->session,
                                                                    .vm = vm.id,
                                                                    .name = vm.name,

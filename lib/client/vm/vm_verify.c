@@ -7,6 +7,7 @@
 #include "lib/client/vm/policy_memory.h"
 #include "lib/client/vm/verified_memory.h"
 #include "lib/client/vm/vm_proof.h"
+#include "lib/client/vm/vm_share.h"
 #include "lib/transport/timer.h"
 
 #include <stdlib.h>
@@ -87,7 +88,7 @@ static void digest_add(struct canonical *canonical, struct view field)
 
 /* It includes what this machine knows of later changes, so that a replayed status is noticed. */
 static struct digest settings_digest(const struct survey *survey, const struct digest *id,
-                                     const Tccp__VmStatus *vm)
+                                     const Tccp__VmStatus *vm, bool has_share)
 {
     struct canonical canonical = digest_begin(survey, "tccp-verified-settings");
     OWN(policy_change) struct policy_change change = {0};
@@ -108,6 +109,10 @@ static struct digest settings_digest(const struct survey *survey, const struct d
     canonical_number(&canonical, vm->epoch);
     canonical_number(&canonical, vm->guest_version);
     canonical_number(&canonical, vm->policy_number);
+    /* Other VMs keep the digest that earlier releases have stored. */
+    if (has_share) {
+        canonical_number(&canonical, 1);
+    }
     return canonical_hash(&canonical);
 }
 
@@ -230,7 +235,7 @@ static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *
     OWN(owned_vm) struct owned_vm owned = {0};
     struct refusal refusal = refusal_make(REFUSAL_MALFORMED, "its launch request");
     const Tccp__VmStatus *whole = vm;
-    bool is_open;
+    bool is_open, has_share;
 
     session_restart_timeout(survey->session);
     if (vm->request.len == 0) {
@@ -257,20 +262,25 @@ static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *
         fail(survey, vm, &refusal, entry, result);
         return EXIT_DONE;
     }
-    entry->settings =
-        result->has_bad_labels ? (struct digest){{0}} : settings_digest(survey, &entry->vm, vm);
+    has_share = guest_setup_has_share(owned.request.guest);
+    entry->settings = result->has_bad_labels ? (struct digest){{0}}
+                                             : settings_digest(survey, &entry->vm, vm, has_share);
     if (vm_has_ended(vm)) {
         result->protection = protection_of_ended(survey, vm, entry->protection);
-        return EXIT_DONE;
+    } else if (!vm_is_in(whole, WIRE_VM_LAUNCHING)) {
+        CLIENT_TRY(prove(survey, &owned, entry, result));
     }
-    return vm_is_in(whole, WIRE_VM_LAUNCHING) ? EXIT_DONE : prove(survey, &owned, entry, result);
+    result->protection.has_share = has_share && result->protection.level != PROTECTION_FAILED;
+    return EXIT_DONE;
 }
 
-/* Whether the entry answers for the VM as it is listed now. */
+/* Whether the entry answers for the VM as it is listed now. The stored digest covers what the
+ * request says about a share, so it matches only if the list says the same. */
 static bool recall(const struct survey *survey, const Tccp__VmStatus *vm,
                    const struct verified_vm *entry, struct vm_protection *ret_protection)
 {
-    const struct digest settings = settings_digest(survey, &entry->vm, vm);
+    const bool has_share = vm->share_service.len > 0;
+    const struct digest settings = settings_digest(survey, &entry->vm, vm, has_share);
     const uint64_t age_s = now_s() - entry->protection.verified_at_s;
     struct digest run;
 
@@ -279,6 +289,7 @@ static bool recall(const struct survey *survey, const Tccp__VmStatus *vm,
     }
     if (vm_has_ended(vm)) {
         *ret_protection = protection_of_ended(survey, vm, entry->protection);
+        ret_protection->has_share = has_share;
         return true;
     }
     run = run_digest(survey, &settings, vm);
@@ -287,6 +298,7 @@ static bool recall(const struct survey *survey, const Tccp__VmStatus *vm,
         return false;
     }
     *ret_protection = entry->protection;
+    ret_protection->has_share = has_share;
     return true;
 }
 
@@ -310,7 +322,8 @@ static enum exit_code survey_visit(struct survey *survey, const Tccp__VmStatus *
     entry = known = verified_memory_find(&survey->memory, &subject.vm);
     if (vm_has_ended(vm)) {
         result->protection = unverified(PROTECTION_GAP_NOT_RUNNING);
-        if (vm->signed_labels.len == 0 && known.protection.level == PROTECTION_UNVERIFIED) {
+        if (vm->signed_labels.len == 0 && vm->share_service.len == 0 &&
+            known.protection.level == PROTECTION_UNVERIFIED) {
             return EXIT_DONE;
         }
     }
@@ -364,7 +377,8 @@ static enum exit_code survey_round(struct survey *survey, const Tccp__VmStatus *
     survey->memory = verified_memory_load(survey->session);
     for (size_t i = 0; i < count && exit_code == EXIT_DONE; i++) {
         const bool is_provable = vm_is_in(vms[i], WIRE_VM_RUNNING) &&
-                                 !wire_detail_is_unconfirmed(vms[i]) && !results[i].has_bad_labels;
+                                 !wire_detail_is_unconfirmed(vms[i]) &&
+                                 !vm_waits_for_share(vms[i]) && !results[i].has_bad_labels;
 
         if (lacks_proof(&results[i]) && (is_first || is_provable)) {
             exit_code = survey_visit(survey, vms[i], &results[i]);

@@ -40,6 +40,7 @@ struct sight {
     struct progress progress;
     uint64_t copied_size, copy_size;
     struct copy_forecast forecast;
+    struct share_turn *share;
     bool is_blocked;   /* Its node waits for the image's server, or for storage. */
     bool is_switching; /* a migration is about to end */
 };
@@ -63,6 +64,9 @@ static void sight_update(const struct client_context *client, const struct vm_wa
     struct phrase remark;
     const char *detail = vm_disk_remark(vm, &remark) ? remark.text : vm->detail;
 
+    if (vm_waits_for_share(vm)) {
+        detail = vm->detail;
+    }
     if (vm->stop_pending && vm->disk_condition[0] == '\0') {
         detail = "it is being stopped";
     }
@@ -134,6 +138,7 @@ static enum exit_code look(struct client_session *session, const struct vm_wait 
     if (vm_has_ended(vm) && !wait->takes_end) {
         return end_report(client, name, vm, sight);
     }
+    CLIENT_TRY(share_turn_take(sight->share, session, vm));
     if (wait->look) {
         CLIENT_TRY(wait->look(wait->argument, vm, ret_is_over));
     } else {
@@ -171,7 +176,9 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
     const uint64_t begun_ms = time_boot_ms();
     char message[DETAIL_SIZE + STATE_SIZE + 2 * sizeof wait->subject->name];
     const struct scoped_name word = scoped_name_of(client, wait->subject->name);
-    struct sight sight = {.word = word, .follow = vm_hint_to_follow(word.text)};
+    OWN(share_turn) struct share_turn share = {0};
+    struct sight sight = {
+        .word = word, .follow = vm_hint_to_follow(word.text), .share = wait->share ?: &share};
     const char *hint = wait->hint ?: sight.follow.text;
     bool is_over = false;
     enum exit_code exit_code;
@@ -274,4 +281,46 @@ enum exit_code vm_wait_for_rest(struct client_session *session, const char *what
                                 .argument = ret_has_ended,
                                 .takes_end = true,
                             });
+}
+
+struct share_watch {
+    const struct client_context *client;
+    const struct share_turn *turn;
+    bool (*is_needed)(const Tccp__VmStatus *vm);
+};
+
+static enum exit_code look_for_share(void *argument, const Tccp__VmStatus *vm, bool *ret_is_over)
+{
+    const struct share_watch *watch = argument;
+
+    *ret_is_over = !watch->is_needed(vm);
+    return *ret_is_over || watch->turn->denial.code == REFUSAL_NONE
+               ? EXIT_DONE
+               : client_refuse(watch->client, "release the key share", &watch->turn->denial);
+}
+
+enum exit_code vm_wait_answering(struct client_session *session, const Tccp__VmStatus *vm,
+                                 bool (*is_needed)(const Tccp__VmStatus *vm),
+                                 struct share_turn *turn)
+{
+    struct share_watch watch = {session_context(session), turn, is_needed};
+    struct vm_subject subject;
+
+    if (!is_needed(vm)) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(vm_subject_of(watch.client, "answer for the VM", vm, &subject));
+    return vm_wait(session, &(struct vm_wait){.subject = &subject,
+                                              .until = "has its key share",
+                                              .look = look_for_share,
+                                              .argument = &watch,
+                                              .takes_suspension = true,
+                                              .share = turn});
+}
+
+enum exit_code vm_wait_for_share(struct client_session *session, const Tccp__VmStatus *vm)
+{
+    OWN(share_turn) struct share_turn turn = {0};
+
+    return vm_wait_answering(session, vm, vm_waits_for_share, &turn);
 }

@@ -3,12 +3,14 @@
  *
  * Invariants:
  * - A wait follows the id of the VM, so another VM that gets its name cannot end the wait.
+ * - Every wait answers for the VM's key share, if the caller can (vm_share.h).
  * - A timeout ends only the wait. The operation continues.
  */
 #ifndef TCCP_CLIENT_VM_WAIT_H
 #define TCCP_CLIENT_VM_WAIT_H
 
 #include "lib/client/vm/vm_find.h"
+#include "lib/client/vm/vm_share.h"
 
 struct vm_wait {
     const struct vm_subject *subject;
@@ -22,7 +24,8 @@ struct vm_wait {
     bool (*is_over)(const Tccp__VmStatus *vm); /* instead of look(), if the state alone decides */
     bool takes_end;                            /* a VM that has ended is looked at like any other */
     bool outlasts_restart;                     /* it can still happen after an automatic restart */
-    bool takes_suspension; /* it can happen while the VM is suspended for its health */
+    bool takes_suspension;    /* it can happen while the VM is suspended for its health */
+    struct share_turn *share; /* for a caller that wants to know what was answered; may be NULL */
 };
 
 /* Sets the session's timeout to ten minutes, unless it is fixed. Progress of a copy restarts it. */
@@ -44,5 +47,12 @@ enum exit_code vm_wait_for_start(struct client_session *session, const struct vm
  * start that is under way is over. */
 enum exit_code vm_wait_for_rest(struct client_session *session, const char *what,
                                 const Tccp__VmStatus *vm, bool *ret_has_ended);
+/* Answers for the VM's key share for as long as is_needed() holds. A denial is a failure. */
+enum exit_code vm_wait_answering(struct client_session *session, const Tccp__VmStatus *vm,
+                                 bool (*is_needed)(const Tccp__VmStatus *vm),
+                                 struct share_turn *turn);
+/* Does that while a node is waiting for the share, as after a restart of its agent. Requests for
+ * which the node needs the VM's key begin with this. */
+enum exit_code vm_wait_for_share(struct client_session *session, const Tccp__VmStatus *vm);
 
 #endif

@@ -4,7 +4,7 @@
 #include "lib/perimeter/epoch.h"
 #include "lib/protocol/wire/sealing.h"
 
-enum { FORMAT = 1, ENVELOPE_SIZE_MAX = HPKE_OVERHEAD + VM_KEY_SIZE };
+enum { FORMAT = 1, FORMAT_WITH_SHARE = 2, ENVELOPE_SIZE_MAX = HPKE_OVERHEAD + VM_KEY_SIZE };
 
 /* A hash, so that nobody can choose it, and so name the folder of another disk. */
 static struct digest disk_id_make(const struct scope *scope, struct view maker, struct view salt)
@@ -27,7 +27,7 @@ static enum status document_make(const struct disk_deed_content *content, const 
 
     TRY(private_key_public(content->maker, &maker));
     TRY(sealing_info(SEALING_DISK, scope, &info));
-    writer_u8(&writer, FORMAT);
+    writer_u8(&writer, content->needs_share ? FORMAT_WITH_SHARE : FORMAT);
     writer_view(&writer, VIEW_OF_ARRAY(entropy->salt));
     writer_sized16(&writer, view_string(content->name));
     writer_u8(&writer, (uint8_t)owner_count);
@@ -64,9 +64,11 @@ enum status disk_deed_make(const struct disk_deed_content *content, const struct
 static bool document_read(struct disk_deed *deed)
 {
     struct reader reader = reader_of(deed->document);
+    const uint8_t format = reader_u8(&reader);
     struct view name;
 
-    reader_require(&reader, reader_u8(&reader) == FORMAT);
+    deed->needs_share = format == FORMAT_WITH_SHARE;
+    reader_require(&reader, format == FORMAT || deed->needs_share);
     deed->salt = reader_view(&reader, DISK_DEED_SALT_SIZE);
     name = reader_sized16(&reader, SECOND_DISK_NAME_LENGTH_MAX);
     if (name.size > 0) {

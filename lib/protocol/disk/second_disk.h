@@ -7,6 +7,9 @@
  *     id       = H("tccp-disk-id": the maker's key, salt)
  *     envelope = HPKE-Seal(an owner's key, info = sealing_info(SEALING_DISK), aad = id, the key)
  *
+ * Format 2 is the same, for a disk whose key only VMs with a key share get. Releases without shares
+ * refuse it, and so cannot attach such a disk.
+ *
  * The maker is the first of the owners. A VM's node gets the key in a box (vm_box.h) under the VM's
  * key for such boxes, for H(id | name): so it knows that an owner of the VM wants this disk there,
  * under this name. That key is all that a node has to keep for disks that come later. Where the
@@ -31,6 +34,7 @@ enum {
 struct disk_deed {
     struct view document, signature, salt;
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
+    bool needs_share;
     unsigned owner_count;
     struct {
         struct view key; /* SubjectPublicKeyInfo */
@@ -43,6 +47,7 @@ struct disk_deed_content {
     struct view key;  /* VM_KEY_SIZE bytes, fresh */
     const struct private_key *maker;
     const struct public_key *other_owner; /* NULL: there is none */
+    bool needs_share;
 };
 
 struct disk_deed_entropy {

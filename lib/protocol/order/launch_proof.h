@@ -78,6 +78,7 @@ struct launch_proof_expectation {
 struct launch_verdict {
     struct launch_report report;
     struct startup_measurement measurement;
+    bool has_share; /* No proof says that. A client takes it from the request that it holds. */
 };
 
 /*

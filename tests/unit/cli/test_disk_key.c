@@ -164,3 +164,53 @@ TEST(a_maker_who_has_left_the_disks_owner_list_is_named)
     assert_ok(disk_key_open(&room.owned, &disk, &opened, &refusal));
     assert_true(digest_equal(&opened.stranger, &maker_id));
 }
+
+/* Only the size of the service's key counts here. */
+static void share_set(struct held_vm *room, bool has_share)
+{
+    room->setup.share.service = has_share ? room->setup.owners[0].key : (struct bytes){0};
+}
+
+TEST(a_disk_goes_only_to_vms_that_are_like_its_first_one_in_having_a_share)
+{
+    const struct vm_fixture *fixture = *state;
+
+    for (unsigned both = 0; both < 4; both++) {
+        const bool first_has = both & 1, next_has = both & 2;
+        OWN(disk_key) struct disk_key made = {0}, opened = {0};
+        struct held_vm room;
+        const struct owned_vm *vm = vm_of(fixture, fixture->cust_sign, NULL, &room);
+        Tccp__LastingDisk disk;
+
+        share_set(&room, first_has);
+        assert_ok(disk_key_make(vm, "data", &made));
+        /* Earlier releases accept only format 1, which follows the document's size. */
+        assert_int_equal(made.deed.data[2], first_has ? 2 : 1);
+        disk = listed(&made);
+        share_set(&room, next_has);
+        assert_ok(disk_key_open(vm, &disk, &opened, NULL));
+        assert_status(disk_key_check_share(&opened, vm, NULL),
+                      first_has == next_has ? STATUS_OK : STATUS_REFUSED);
+    }
+}
+
+TEST(a_vm_with_a_share_gets_no_disk_that_the_coordinator_has_made)
+{
+    const struct vm_fixture *fixture = *state;
+    const Tccp__VmStatus status = TCCP__VM_STATUS__INIT;
+    OWN(disk_key) struct disk_key made = {0}, opened = {0};
+    struct held_vm room;
+    const struct owned_vm *vm = vm_of(fixture, fixture->stranger, fixture->cust_sign, &room);
+    Tccp__LastingDisk disk;
+
+    share_set(&room, true);
+    assert_ok(disk_key_make(vm, "data", &made));
+    disk = listed(&made);
+    vm = vm_of(fixture, fixture->cust_sign, NULL, &room);
+    share_set(&room, true);
+    /* With an owner list, the coordinator's word on the first owner lets the disk open. */
+    room.owned.owners.table.number = 1;
+    room.owned.status = &status;
+    assert_ok(disk_key_open(vm, &disk, &opened, NULL));
+    assert_status(disk_key_check_share(&opened, vm, NULL), STATUS_REFUSED);
+}

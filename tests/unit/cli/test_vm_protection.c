@@ -4,6 +4,7 @@
 #include "lib/client/vm/vm_find.h"
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/manifest_text.h"
+#include "lib/protocol/share/share_keys.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/member.h"
@@ -20,7 +21,7 @@ struct cloud {
     uint8_t key[VM_KEY_SIZE]; /* with which the node proves the VM */
     Tccp__VmStatus vm;
     const char *listed_name; /* in lists, but not in the answer about the VM itself */
-    bool withholds_proof;
+    bool withholds_proof, has_share;
     unsigned proof_count;
     struct said said;
 };
@@ -44,6 +45,22 @@ static void bundle_make(struct cloud *cloud)
         perimeter_test_signed(perimeter, DOCUMENT_MANIFEST, 1, bytes_view(&manifest), 0x3);
     assert_ok(protobuf_pack(&bundle->base, BUNDLE_SIZE_MAX, &cloud->bundle));
     tccp__perimeter_bundle__free_unpacked(bundle, NULL);
+}
+
+static void share_add(const struct cloud *cloud, const struct public_key *service,
+                      struct guest_setup *setup)
+{
+    static const uint8_t entropy[HPKE_ENTROPY_SIZE] = {3};
+    OWN(bytes) struct bytes policy = {0};
+
+    assert_ok(launch_policy_build(
+        &(struct launch_policy){.health.host_traits = 1U << TRAIT_HOST_PROFILE}, &policy));
+    assert_ok(share_seal(
+        setup,
+        &(struct guest_secrets){.vm = cloud->fields.vm,
+                                .nonce = VIEW_OF_ARRAY(cloud->fields.nonce),
+                                .key = VIEW_OF_ARRAY(cloud->key)},
+        &(struct share_offer){cloud->scope.perimeter_id, service, bytes_view(&policy)}, entropy));
 }
 
 static void request_make(struct cloud *cloud)
@@ -74,6 +91,9 @@ static void request_make(struct cloud *cloud)
                                                        .owner_count = 1,
                                                        .owners = {owner}},
                                &cloud->scope, &(struct guest_entropy){.envelopes = {{1}}}));
+    if (cloud->has_share) {
+        share_add(cloud, owner, setup);
+    }
     assert_ok(launch_request_make(
         &(struct launch_request_content){"web", bytes_view(&manifest), bytes_view(&signature),
                                          view_string("ticket"), "/srv/images", setup},
@@ -292,6 +312,38 @@ TEST_WITH(a_stopped_vm_keeps_its_protection_only_while_the_statement_holds, set_
     assert_true(is_listed_as(cloud, "closed hosts"));
     bytes_free(&cloud->statement);
     assert_true(is_listed_as(cloud, "unverified"));
+}
+
+TEST_WITH(a_share_that_only_the_coordinator_reports_is_never_shown, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+
+    /* The first list stores a result, which the lie must not extend. */
+    assert_true(is_listed_as(cloud, "closed hosts"));
+    cloud->vm.share_service = world_user_id();
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(is_listed_as(cloud, "closed hosts"));
+    }
+    cloud->vm.state = protobuf_string("stopped");
+    assert_true(is_listed_as(cloud, "closed hosts"));
+}
+
+TEST_WITH(a_signed_share_is_shown_with_and_without_a_proof, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+
+    cloud->has_share = true;
+    bytes_free(&cloud->request);
+    request_make(cloud);
+    cloud->vm.share_service = world_user_id();
+    cloud->vm.state = protobuf_string("stopped");
+    assert_true(is_listed_as(cloud, "key share"));
+    cloud->vm.state = protobuf_string("running");
+    assert_true(is_listed_as(cloud, "closed, share"));
+    assert_true(is_listed_as(cloud, "closed, share"));
+    assert_int_equal(cloud->proof_count, 1);
+    cloud->vm.share_service.len = 0;
+    assert_true(is_listed_as(cloud, "closed, share"));
 }
 
 TEST(a_listed_name_cannot_hide_the_end_of_the_sentence)

@@ -1,0 +1,216 @@
+#!/usr/bin/env bats
+# How tccpctl and tccp-ec2 answer for a key share without the service, and how the requirement follows a VM (SHARE-7).
+
+# shellcheck source=tests/system/share/share.bash
+. "$TOP_SRCDIR/tests/system/share/share.bash"
+
+claim='the coordinator alone cannot open this VM'
+
+setup_file() {
+    share_found 980000
+}
+
+teardown_file() {
+    share_finish
+}
+
+setup() {
+    share_enter
+}
+
+has_share() {
+    [ "$(customer_json .key_share vm get "$1")" = true ]
+}
+
+lacks_share() {
+    [ "$(customer_json .key_share vm get "$1")" = false ]
+}
+
+service_of() {
+    customer_json .share_service vm get "$1"
+}
+
+waits_for_share() {
+    [ "$(customer_json .share_waits_since vm get "$1")" != null ]
+}
+
+remove() {
+    customer vm delete "$@" --yes
+}
+
+is_long() {
+    [ "${TCCP_CHECK_LEVEL:-}" = all ] || skip "only with TCCP_CHECK_LEVEL=all"
+}
+
+@test "a launch answers for its own VM, and only its owner is shown the claim" {
+    run -0 customer vm launch image --name vault --share --node n1
+    [[ $output == *"stays down until"* && $output == *"service is not connected"* && $output == *"$claim"* ]]
+    guest_runs vault n1
+    customer vm get vault | grep -F "$claim"
+    customer vm list | grep -F 'closed, share'
+    customer vm proof verify image/vault.proof | grep -F "$claim"
+    [ "$(perimeter_json .key_share vm get vault)" = false ]
+}
+
+@test "a migration and a console answer too, and an operator is told who is awaited" {
+    customer vm migrate vault
+    guest_runs vault n2
+    agent_restart n2
+    eventually 30 n2 tc1 -- waits_for_share vault
+    perimeter_ctl vm get vault | grep -F 'vm share answer'
+    customer vm log vault
+    run -1 waits_for_share vault
+}
+
+@test "a start without waiting is completed by any administrator's vm share answer" {
+    customer_join dave
+    customer vm owner add vault dave/.config/tccp/dave.key.pub --role admin --yes
+    customer vm stop vault --force --yes
+    customer vm get vault | grep -F "$claim"
+    customer vm start vault --no-wait
+    [ "$(user=dave customer_json .released vm share answer vault --owner carol/.config/tccp/carol.key.pub)" = true ]
+    guest_runs vault
+    [ "$(customer_json .released vm share answer vault)" = false ]
+}
+
+@test "a launch with a share reserves its image, and only --no-share lifts that" {
+    run -0 customer vm launch image --name second --no-wait
+    [[ $output == *"its image is reserved"* ]]
+    has_share second
+    run -64 customer vm launch image --name third --allow-ordinary-hosts
+    [[ $output == *"--no-share"* ]]
+    run -0 customer vm launch image --name plain --no-share
+    [[ $output == *"the coordinator can read it"* && $output != *"$claim"* ]]
+    lacks_share plain
+    run -0 customer vm launch image --name third --dry-run
+    [[ $output == *"the coordinator can read the image"* ]]
+    run -64 customer vm launch image --name plain --again --share
+    [[ $output == *"which had no key share"* ]]
+    run -1 customer vm share answer plain
+    remove second
+}
+
+@test "a data disk stays with VMs that are like its first one" {
+    customer vm stop vault plain --force --yes
+    customer vm disk add vault secret 1M
+    customer vm disk add plain known 1M
+    customer vm disk detach vault secret
+    customer vm disk detach plain known
+    run -5 customer vm disk attach plain secret
+    [[ $output == *"is for VMs with a key share"* ]]
+    run -5 customer vm disk attach vault known
+    [[ $output == *"has had the key"* ]]
+    customer vm disk attach vault secret
+}
+
+@test "an export, a copy and a rescue keep the share and its service" {
+    local service disk
+
+    service=$(service_of vault)
+    customer vm export vault --out saved
+    customer vm import saved --name imported --no-wait
+    customer vm copy vault copied --leave-out secret --no-wait
+    disk=$(customer_json .vm vm get vault)
+    customer vm rescue "$(guest_node vault)/state/disks/$disk" --image image --out rescued
+    customer vm import rescued --name rescued --no-wait
+    for name in imported copied rescued; do
+        has_share $name
+        [ "$(service_of $name)" = "$service" ]
+    done
+    run -1 customer vm start plain --rescue rescued
+    [[ $output == *"reserved for VMs with a key share"* ]]
+    remove imported copied rescued
+}
+
+@test "a context demands a share, and names its service" {
+    local config=carol/.config/tccp
+
+    image_seal fresh
+    { cat $config/config && printf 'needs-share = true\nshare-key = "%s"\n' "$PWD/operator.key.pub"; } >$config/strict.conf
+    run -0 customer --context strict vm launch fresh --name demanded --no-wait
+    [[ $output == *"the context sets needs-share"* ]]
+    has_share demanded
+    [ "$(service_of demanded)" = "$(base64 -d operator.key.pub | digest -)" ]
+    remove demanded
+}
+
+@test "a file of vm apply asks for a share, and never drops one" {
+    printf 'name = "filed"\nimage = "fresh"\n' >filed.vm
+    { cat filed.vm && echo 'share = true'; } >with.vm
+    { cat filed.vm && echo 'no-share = true'; } >without.vm
+    customer vm apply with.vm
+    customer vm apply filed.vm
+    run -1 customer vm apply without.vm
+    [[ $output == *share* ]]
+    has_share filed
+    remove filed
+}
+
+@test "a rekey adds a share, and says what stays readable" {
+    run -0 customer vm rekey plain --share --yes --grace 1s
+    [[ $output == *"STAYS READABLE WITH THE SEED"* ]]
+    has_share plain
+    [ "$(service_of plain)" = "$(service_of vault)" ]
+}
+
+@test "a rekey keeps the service, unless it is given another" {
+    is_long
+    customer vm rekey plain --yes --grace 1s --share-key operator.key.pub
+    run -0 customer vm rekey plain --yes --grace 1s
+    [[ $output == *"goes to the same service"* ]]
+    [ "$(service_of plain)" = "$(base64 -d operator.key.pub | digest -)" ]
+}
+
+@test "an image from a disk file is sealed apart for VMs with a share" {
+    is_long
+    customer vm launch fresh.raw --name own --share --memory 32M --no-wait
+    run -64 customer vm launch fresh.raw --name other --memory 32M
+    [[ $output == *"was sealed for a VM with a key share before"* ]]
+    remove own
+}
+
+instance_runs() {
+    [ "$(api DescribeInstances | grep -oP '<name>\K[^<]*')" = running ]
+}
+
+api() {
+    (
+        # shellcheck source=/dev/null
+        . "$perimeter/ec2.env"
+        curl -sS --fail-with-body --max-time 60 --aws-sigv4 "aws:amz:$AWS_REGION:ec2" \
+            --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" --data "Action=$1" "$AWS_ENDPOINT_URL/"
+    )
+}
+
+@test "tccp-ec2 answers for its own instances, and for no other VM" {
+    local environment image instance
+
+    mkdir amis
+    printf 'image = "../image"\nshare = true\n' >amis/safe.vm
+    customer vm start vault --no-wait
+    customer_environment
+    process_start ec2 "${environment[@]}" "$programs/cli/tccp-ec2" --images amis --env ec2.env --state ec2.state \
+        --listen 127.0.0.1:0
+    eventually 30 ec2 -- test -s ec2.env
+    image=$(api DescribeImages | grep -oP '<imageId>\K[^<]*')
+    instance=$(api "RunInstances&ImageId=$image&InstanceType=t2.nano" | grep -oP '<instanceId>\K[^<]*')
+    eventually 60 ec2 n1 n2 -- instance_runs
+    has_share "$instance"
+    eventually 30 n1 n2 -- waits_for_share vault
+    process_end ec2
+}
+
+@test "release 0.4 neither imports nor launches an export with a share" {
+    local release=$TOP_BUILDDIR/releases/6cb373a0 status=0
+
+    is_long
+    "$TOP_SRCDIR/build-aux/build-release" 6cb373a0 "$release" || status=$?
+    [ "$status" != 77 ] || skip "the git history does not reach release 0.4.0"
+    [ "$status" = 0 ]
+    mkdir old
+    for verb in import launch; do
+        user=old tool=$release/build/cli/tccpctl run -1 customer vm $verb saved --name old --perimeter "$(<id)" \
+            --addr "$(perimeter_addresses | sed -n 2p)" --identity carol/.config/tccp/carol.key
+        [[ $output == *"is not an image key"* ]]
+    done
+}
