@@ -285,7 +285,11 @@ TEST(a_disk_that_the_guest_releases_too_late_is_not_closed_and_comes_back)
     disk->closing = 5;
     assert_says(expect_closing(world, EVENT(DETACH_FAILED), disk, 0), "did not release");
     device_release(world);
+    /* QEMU announces the eject some time after it has happened. The agent then repeats its report,
+     * and only from then on does its status show that the guest lacks the disk. */
+    assert_int_equal(agent_world_expect(world, EVENT(DETACH_FAILED))->number, 5);
     (void)expect_closing(world, EVENT(DETACH_FAILED), disk, 0);
+    assert_int_equal(world->status->second_disks[0]->size, 0);
     disk->closing = 0;
     agent_world_settle(world);
     /* This fails only if the guest has the device again. */
