@@ -432,6 +432,11 @@ fuzz_fuzz_disk_origin_SOURCES = fuzz/fuzz_disk_origin.c $(FUZZ_DRIVER)
 fuzz_fuzz_disk_origin_LDADD = $(LINK_PROTOCOL)
 fuzz_fuzz_disk_origin_LDFLAGS = $(LINK_FLAGS_FUZZ)
 
+FUZZ_TARGETS += fuzz/fuzz_share
+fuzz_fuzz_share_SOURCES = fuzz/fuzz_share.c fuzz/vm_fuzz.h $(FUZZ_DRIVER)
+fuzz_fuzz_share_LDADD = $(LINK_PROTOCOL)
+fuzz_fuzz_share_LDFLAGS = $(LINK_FLAGS_FUZZ)
+
 FUZZ_TARGETS += fuzz/fuzz_rescue_boot
 fuzz_fuzz_rescue_boot_SOURCES = fuzz/fuzz_rescue_boot.c $(FUZZ_DRIVER)
 fuzz_fuzz_rescue_boot_LDADD = $(LINK_PROTOCOL)

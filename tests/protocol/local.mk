@@ -6,7 +6,8 @@ PROTOCOL_TESTS = \
 	tests/protocol/test_registration \
 	tests/protocol/test_registration_bundle \
 	tests/protocol/test_registration_coordinator \
-	tests/protocol/test_renewal
+	tests/protocol/test_renewal \
+	tests/protocol/test_share
 check_PROGRAMS += $(PROTOCOL_TESTS)
 TESTS += $(PROTOCOL_TESTS)
 
@@ -26,3 +27,5 @@ tests_protocol_test_launch_flow_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_protocol_test_renewal_SOURCES = %D%/test_renewal.c %D%/hosts.c %D%/hosts.h
 tests_protocol_test_renewal_LDADD = tests/support/libperimetertest.a tests/support/libsofttpm.a $(LINK_PROTOCOL) $(LINK_TEST)
 tests_protocol_test_console_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
+tests_protocol_test_share_SOURCES = %D%/test_share.c
+tests_protocol_test_share_LDADD = $(tests_protocol_test_registration_LDADD)

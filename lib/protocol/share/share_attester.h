@@ -1,4 +1,4 @@
-/* The node's side of a share's release (docs/internals/key-share.md). It does no I/O. */
+/* The node's side of a share's release (docs/internals/share-protocol.md). It does no I/O. */
 #ifndef TCCP_PROTOCOL_SHARE_ATTESTER_H
 #define TCCP_PROTOCOL_SHARE_ATTESTER_H
 

@@ -1,5 +1,5 @@
 /*
- * The two parts of the key of a VM with a key share (docs/internals/key-share.md).
+ * The two parts of the key of a VM with a key share (docs/internals/share-protocol.md).
  *
  *     S = vm_subkey(K_VM, "tccp-share", vm)    the share, which the customer's side releases
  *     T = K_VM xor S                           the coordinator's part, which the ticket holds

@@ -1,5 +1,5 @@
 /*
- * Decides whether a node gets a VM's share (docs/internals/key-share.md). tccp-share and tccpctl
+ * Decides whether a node gets a VM's share (docs/internals/share-protocol.md). tccp-share and tccpctl
  * both use it. It does no I/O. Invariants:
  *
  * - SHARE-2: A share is released only to a listed and certified EK, whose restricted AK has quoted
