@@ -1,7 +1,8 @@
-/* The part of event_role.h that reads a boot's labels, which no appraisal needs. */
+/* Learning a boot's roles and sequence from its labels, which no appraisal does. */
 #include "lib/attest/event_role.h"
 
 #include "lib/attest/event_description.h"
+#include "lib/attest/event_sequence.h"
 
 #include <string.h>
 
@@ -99,4 +100,45 @@ bool event_log_tells_of_initrd(struct view view)
             (event.type == EVENT_IPL && (is_initrd_command(&event) || names_initrd(event.data)));
     }
     return tells;
+}
+
+/* A step's name for people. */
+static enum status learn(struct event_sequence *sequence, const struct event *event,
+                         const struct event last[PCR_COUNT])
+{
+    struct event_description description = event_describe(event, &last[event->pcr]);
+    enum event_role role = event_role_of(event, last);
+    const char *name = role != EVENT_ROLE_NONE ? event_role_name(role)
+                       : description.text[0]   ? description.text
+                                               : event_type_name(event->type);
+    struct event_step *step;
+
+    TRY(event_sequence_add(sequence, event->pcr, event->type, role, name, &step));
+    return event_step_allow(step, &event->digest);
+}
+
+enum status event_sequence_learn(struct view view, uint32_t covered,
+                                 struct event_sequence *ret_sequence, struct refusal *refusal)
+{
+    OWN(event_sequence) struct event_sequence sequence = {.covered = covered};
+    struct event last[PCR_COUNT] = {0};
+    struct event_log log;
+    struct event event;
+    enum status status;
+
+    TRY(event_log_open(view, &log, refusal));
+    while ((status = event_log_next(&log, &event, refusal)) == STATUS_OK) {
+        if (event.type == EVENT_NO_ACTION) {
+            continue;
+        }
+        if (covered >> event.pcr & 1) {
+            TRY(learn(&sequence, &event, last));
+        }
+        last[event.pcr] = event;
+    }
+    if (status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    *ret_sequence = TAKE(sequence);
+    return STATUS_OK;
 }

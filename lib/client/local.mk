@@ -39,7 +39,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/base/remember.c %D%/base/remember.h \
 	%D%/base/request.c %D%/base/request.h \
 	%D%/base/size_text.c %D%/base/size_text.h \
-	%D%/base/wire.c %D%/base/wire.h \
+	%D%/base/wire.c %D%/base/wire.h %D%/base/wire_states.c \
 	%D%/base/words.c %D%/base/words.h \
 	%D%/disk/data_disk.c %D%/disk/data_disk.h \
 	%D%/disk/disk_change.c %D%/disk/disk_change.h \

@@ -7,7 +7,7 @@ lib_image_libimage_a_SOURCES = \
 	%D%/disk_layout.c %D%/disk_layout.h \
 	%D%/image_copy.c %D%/image_copy.h \
 	%D%/image_progress.h \
-	%D%/luks_image.c %D%/luks_image.h \
+	%D%/luks_image.c %D%/luks_image.h %D%/luks_image_seal.c \
 	%D%/qcow2.c %D%/qcow2.h \
 	%D%/qcow2_flatten.c %D%/qcow2_flatten.h \
 	%D%/qcow2_luks.c \

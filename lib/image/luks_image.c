@@ -4,14 +4,11 @@
 #include "lib/base/secret.h"
 #include "lib/crypto/entropy.h"
 #include "lib/image/qcow2.h"
-#include "lib/image/qemu_img.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/param.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 static enum status passphrase_check(struct view passphrase, struct refusal *ret_refusal)
@@ -26,14 +23,6 @@ static enum status passphrase_check(struct view passphrase, struct refusal *ret_
                 : refuse(ret_refusal, REFUSAL_MALFORMED,
                          "the passphrase is not a text of %d to %d characters",
                          IMAGE_PASSPHRASE_SIZE_MIN, IMAGE_PASSPHRASE_SIZE_MAX);
-}
-
-static enum status path_check(const char *path, struct refusal *ret_refusal)
-{
-    if (path[0] != '/') {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.200s is not an absolute path", path);
-    }
-    return STATUS_OK;
 }
 
 static enum status size_check(uint64_t size, struct refusal *ret_refusal)
@@ -78,14 +67,15 @@ static enum status fill(int fd, const char *target, uint64_t size, struct view p
     return STATUS_OK;
 }
 
-/* An empty image with the content of the raw image at source_fd, unless that is -1. */
-static enum status make(const char *target, uint64_t size, int source_fd, struct view passphrase,
-                        const struct image_progress *progress, struct refusal *ret_refusal)
+enum status luks_image_make(const char *target, uint64_t size, struct view passphrase,
+                            const struct luks_content *content, struct refusal *ret_refusal)
 {
     enum status status;
     int fd;
 
-    TRY(path_check(target, ret_refusal));
+    if (target[0] != '/') {
+        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.200s is not an absolute path", target);
+    }
     TRY(passphrase_check(passphrase, ret_refusal));
     TRY(size_check(size, ret_refusal));
     fd = open(target, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -94,8 +84,8 @@ static enum status make(const char *target, uint64_t size, int source_fd, struct
                       "%.150s: %s", target, strerror(errno));
     }
     status = fill(fd, target, size, passphrase, ret_refusal);
-    if (status == STATUS_OK && source_fd >= 0) {
-        status = qemu_img_convert(source_fd, fd, passphrase, progress, ret_refusal);
+    if (status == STATUS_OK && content) {
+        status = content->copy(content->source_fd, fd, passphrase, content->progress, ret_refusal);
     }
     /* Some file systems say only here that they had no room. */
     if (close(fd) != 0 && status == STATUS_OK) {
@@ -107,35 +97,10 @@ static enum status make(const char *target, uint64_t size, int source_fd, struct
     return status;
 }
 
-enum status luks_image_seal(const char *source, const char *target, struct view passphrase,
-                            const struct image_progress *progress, struct refusal *ret_refusal)
-{
-    OWN(fd) int fd = -1;
-    struct stat info;
-    off_t size = -1;
-
-    TRY(path_check(source, ret_refusal));
-    /* A pipe with that name would hold us up. */
-    fd = open(source, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0) {
-        return refuse(ret_refusal, REFUSAL_NOT_FOUND, "%.150s: %s", source, strerror(errno));
-    }
-    if (fstat(fd, &info) == 0 && (S_ISREG(info.st_mode) || S_ISBLK(info.st_mode))) {
-        size = lseek(fd, 0, SEEK_END);
-    }
-    if (size < 0) {
-        return refuse(ret_refusal, REFUSAL_MALFORMED, "%.150s is neither a file nor a disk",
-                      source);
-    }
-    /* As QEMU sees it, in whole sectors. */
-    return make(target, roundup((uint64_t)size, QCOW2_SECTOR_SIZE), fd, passphrase, progress,
-                ret_refusal);
-}
-
 enum status luks_image_create(const char *target, uint64_t size, struct view passphrase,
                               struct refusal *ret_refusal)
 {
-    return make(target, size, -1, passphrase, NULL, ret_refusal);
+    return luks_image_make(target, size, passphrase, NULL, ret_refusal);
 }
 
 enum status luks_image_parse(struct view header, uint64_t *ret_disk_size,

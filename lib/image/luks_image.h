@@ -47,4 +47,15 @@ enum { LUKS_HEADER_SIZE = 4096 };
 WARN_UNUSED enum status luks_image_parse(struct view header, uint64_t *ret_disk_size,
                                          struct refusal *ret_refusal);
 
+/* What luks_image_seal() and luks_image_create() share. `content` is NULL for an empty image. */
+struct luks_content {
+    enum status (*copy)(int source_fd, int target_fd, struct view passphrase,
+                        const struct image_progress *progress, struct refusal *ret_refusal);
+    int source_fd;
+    const struct image_progress *progress;
+};
+WARN_UNUSED enum status luks_image_make(const char *target, uint64_t size, struct view passphrase,
+                                        const struct luks_content *content,
+                                        struct refusal *ret_refusal);
+
 #endif

@@ -25,7 +25,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/backup_description.c %D%/disk/backup_description.h \
 	%D%/disk/backup_settings.c %D%/disk/backup_settings.h \
 	%D%/disk/backup_keys.c %D%/disk/backup_keys.h \
-	%D%/disk/backup_layout.c %D%/disk/backup_layout.h \
+	%D%/disk/backup_layout.c %D%/disk/backup_layout.h %D%/disk/backup_directory.c %D%/disk/backup_manifest.c \
 	%D%/disk/backup_lineage.c %D%/disk/backup_lineage.h \
 	%D%/disk/disk_keys.c %D%/disk/disk_keys.h \
 	%D%/disk/copy_area.h \
@@ -86,7 +86,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/order/launch_order.c %D%/order/launch_order.h \
 	%D%/vm/launch_policy.c %D%/vm/launch_policy.h \
 	%D%/order/launch_proof.c %D%/order/launch_proof.h %D%/order/launch_report.c \
-	%D%/vm/launch_request.c %D%/vm/launch_request.h \
+	%D%/vm/launch_request.c %D%/vm/launch_request.h %D%/vm/launch_request_make.c \
 	%D%/order/launched.c %D%/order/launched.h %D%/order/launched_check.c \
 	%D%/vm/policy_change.c %D%/vm/policy_change.h %D%/vm/policy_compare.c \
 	%D%/vm/owner_list.c %D%/vm/owner_list.h \

@@ -1,40 +1,11 @@
 #include "lib/protocol/vm/launch_request.h"
 
 #include "lib/base/message.h"
-#include "lib/base/time_text.h"
 #include "lib/protocol/vm/guest_setup_message.h"
 
 #include "proto/vm.pb-c.h"
 
-#include <inttypes.h>
 #include <string.h>
-
-enum status launch_request_make(const struct launch_request_content *content,
-                                const struct scope *scope, const struct signer *cust_sign,
-                                struct bytes *ret_request)
-{
-    Tccp__LaunchRequest message;
-    struct guest_setup_message guest;
-    OWN(bytes) struct bytes document = {0};
-    OWN(bytes) struct bytes bytes = {0};
-    OWN(launch_request) struct launch_request again = {.name = ""};
-
-    tccp__launch_request__init(&message);
-    message.name = protobuf_string(content->name);
-    message.image_manifest = protobuf_data(content->image_manifest);
-    message.image_signature = protobuf_data(content->image_signature);
-    message.ticket = protobuf_data(content->ticket);
-    message.image_location = protobuf_string(content->image_location);
-    message.guest = content->guest ? guest_setup_to_message(content->guest, &guest) : NULL;
-    TRY(protobuf_pack(&message.base, REQUEST_SIZE_MAX, &document));
-    TRY(signed_message_make(SIGNED_LAUNCH_REQUEST, scope, bytes_view(&document), cust_sign,
-                            &bytes));
-    if (launch_request_parse(bytes_view(&bytes), &again, NULL) != STATUS_OK) {
-        return STATUS_MALFORMED;
-    }
-    *ret_request = TAKE(bytes);
-    return STATUS_OK;
-}
 
 void launch_request_free(struct launch_request *request)
 {
@@ -80,53 +51,6 @@ enum status launch_request_parse(struct view bytes, struct launch_request *ret_r
     TRY(bytes_copy(protobuf_view(message->ticket), &request.ticket));
     request.image = image_manifest_digest(bytes_view(&request.manifest_bytes));
     *ret_request = TAKE(request);
-    return STATUS_OK;
-}
-
-static enum status check_expiry(const struct ticket *ticket,
-                                const struct launch_request_context *context,
-                                struct refusal *refusal)
-{
-    if (context->now_s > ticket->expiry_s) {
-        return refuse(refusal, REFUSAL_TICKET_EXPIRED, "valid until %s, now it is %s",
-                      time_show(ticket->expiry_s).text, time_show(context->now_s).text);
-    }
-    /* Whatever the clock says: VMs that were deleted before then are forgotten. */
-    if (ticket->expiry_s <= context->tombstone_horizon_s) {
-        return refuse(
-            refusal, REFUSAL_TICKET_EXPIRED, "valid until %s, tombstones are kept from %s",
-            time_show(ticket->expiry_s).text, time_show(context->tombstone_horizon_s).text);
-    }
-    if (ticket->expiry_s - context->now_s > TICKET_VALIDITY_MAX_S) {
-        return refuse(refusal, REFUSAL_TICKET, "valid for more than %" PRIu64 " days",
-                      TICKET_VALIDITY_MAX_S / (24 * 3600));
-    }
-    return STATUS_OK;
-}
-
-enum status launch_request_check(const struct launch_request *request, const struct ticket *ticket,
-                                 const struct launch_request_context *context,
-                                 struct digest *ret_vm, struct refusal *refusal)
-{
-    OWN(public_key) struct public_key *cust_sign = NULL;
-    struct view spki = {ticket->cust_sign, ticket->cust_sign_size};
-    struct digest key_id = sha256(spki);
-
-    if (!digest_equal(&key_id, &context->customer)) {
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the ticket is another customer's");
-    }
-    if (request->guest && !view_equal(bytes_view(&request->guest->owners[0].key), spki)) {
-        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the first owner is not the customer");
-    }
-    TRY(public_key_parse(spki, &cust_sign));
-    TRY(document_signature_check(SIGNED_LAUNCH_REQUEST, &context->scope,
-                                 bytes_view(&request->message.document),
-                                 bytes_view(&request->message.signature), cust_sign, refusal));
-    TRY(image_manifest_check(bytes_view(&request->manifest_bytes),
-                             bytes_view(&request->manifest_signature), &context->scope.perimeter_id,
-                             cust_sign, refusal));
-    TRY(check_expiry(ticket, context, refusal));
-    *ret_vm = vm_id_make(&context->scope.perimeter_id, spki, ticket->secret.nonce, &request->image);
     return STATUS_OK;
 }
 

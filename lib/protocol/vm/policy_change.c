@@ -354,3 +354,13 @@ enum status policy_change_check_successor(const struct policy_change *change,
     return vm_settings_check_step(&previous->settings, &change->settings, change->by_second_owner,
                                   refusal);
 }
+
+bool vm_settings_same_networks(const struct vm_settings *one, const struct vm_settings *other)
+{
+    bool is_same = one->network_count == other->network_count;
+
+    for (unsigned i = 0; is_same && i < one->network_count; i++) {
+        is_same = strcmp(one->networks[i], other->networks[i]) == 0;
+    }
+    return is_same;
+}

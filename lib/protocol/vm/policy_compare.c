@@ -4,16 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool vm_settings_same_networks(const struct vm_settings *one, const struct vm_settings *other)
-{
-    bool is_same = one->network_count == other->network_count;
-
-    for (unsigned i = 0; is_same && i < one->network_count; i++) {
-        is_same = strcmp(one->networks[i], other->networks[i]) == 0;
-    }
-    return is_same;
-}
-
 static int value_compare(const void *one, const void *other)
 {
     return strcmp(one, other);

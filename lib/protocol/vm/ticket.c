@@ -1,10 +1,13 @@
 #include "lib/protocol/vm/ticket.h"
 
 #include "lib/base/message.h"
+#include "lib/base/time_text.h"
+#include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/wire/sealing.h"
 
 #include "proto/vm.pb-c.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 enum status ticket_seal(const struct ticket_content *content, const struct scope *scope,
@@ -70,5 +73,52 @@ enum status ticket_parse(struct secret *plaintext, struct ticket *ret_ticket,
         return refuse(refusal, REFUSAL_TICKET, "%s", wrong);
     }
     *ret_ticket = TAKE(ticket);
+    return STATUS_OK;
+}
+
+static enum status check_expiry(const struct ticket *ticket,
+                                const struct launch_request_context *context,
+                                struct refusal *refusal)
+{
+    if (context->now_s > ticket->expiry_s) {
+        return refuse(refusal, REFUSAL_TICKET_EXPIRED, "valid until %s, now it is %s",
+                      time_show(ticket->expiry_s).text, time_show(context->now_s).text);
+    }
+    /* Whatever the clock says: VMs that were deleted before then are forgotten. */
+    if (ticket->expiry_s <= context->tombstone_horizon_s) {
+        return refuse(
+            refusal, REFUSAL_TICKET_EXPIRED, "valid until %s, tombstones are kept from %s",
+            time_show(ticket->expiry_s).text, time_show(context->tombstone_horizon_s).text);
+    }
+    if (ticket->expiry_s - context->now_s > TICKET_VALIDITY_MAX_S) {
+        return refuse(refusal, REFUSAL_TICKET, "valid for more than %" PRIu64 " days",
+                      TICKET_VALIDITY_MAX_S / (24 * 3600));
+    }
+    return STATUS_OK;
+}
+
+enum status launch_request_check(const struct launch_request *request, const struct ticket *ticket,
+                                 const struct launch_request_context *context,
+                                 struct digest *ret_vm, struct refusal *refusal)
+{
+    OWN(public_key) struct public_key *cust_sign = NULL;
+    struct view spki = {ticket->cust_sign, ticket->cust_sign_size};
+    struct digest key_id = sha256(spki);
+
+    if (!digest_equal(&key_id, &context->customer)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the ticket is another customer's");
+    }
+    if (request->guest && !view_equal(bytes_view(&request->guest->owners[0].key), spki)) {
+        return refuse(refusal, REFUSAL_NOT_AUTHORIZED, "the first owner is not the customer");
+    }
+    TRY(public_key_parse(spki, &cust_sign));
+    TRY(document_signature_check(SIGNED_LAUNCH_REQUEST, &context->scope,
+                                 bytes_view(&request->message.document),
+                                 bytes_view(&request->message.signature), cust_sign, refusal));
+    TRY(image_manifest_check(bytes_view(&request->manifest_bytes),
+                             bytes_view(&request->manifest_signature), &context->scope.perimeter_id,
+                             cust_sign, refusal));
+    TRY(check_expiry(ticket, context, refusal));
+    *ret_vm = vm_id_make(&context->scope.perimeter_id, spki, ticket->secret.nonce, &request->image);
     return STATUS_OK;
 }
