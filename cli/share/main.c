@@ -70,7 +70,7 @@ enum exit_code share_connect(const struct share_call *call, const struct client_
     };
 
     CLIENT_TRY(identity_make_bare(client, &config.identity));
-    return client_session_open(client, &config, ret_session);
+    return session_open_with(client, &config, NULL, ret_session);
 }
 
 static enum exit_code share_show_key(struct share_call *call)

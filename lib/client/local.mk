@@ -80,7 +80,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/launch/policy_update.c %D%/launch/policy_update.h \
 	%D%/launch/rescue_start.c %D%/launch/rescue_start.h \
 	%D%/session/progress.c %D%/session/progress.h \
-	%D%/session/rollback_memory.c %D%/session/rollback_memory.h \
+	%D%/session/rollback_memory.c \
 	%D%/session/session.c %D%/session/session.h \
 	%D%/session/trust.c %D%/session/trust.h \
 	%D%/share/share_answerer.c %D%/share/share_answerer.h \

@@ -1,4 +1,12 @@
-#include "lib/client/session/rollback_memory.h"
+/*
+ * Warns a customer of a rollback of the coordinator (docs/guide/suspend.md).
+ *
+ * Invariants:
+ * - Nothing here fails a command, because an owner must be able to stop a VM after a rollback.
+ * - The warnings also appear with -q.
+ * - The head is kept apart from that of the `audit` commands, which refuse a log that lost entries.
+ */
+#include "lib/client/session/session.h"
 
 #include "lib/base/time_text.h"
 #include "lib/client/base/files.h"
@@ -14,8 +22,9 @@ static bool store(const char *path, struct view content)
     return file_try_store(path, 0600, content);
 }
 
-void rollback_warn_of_suspicion(const struct client_context *client,
-                                const struct digest *perimeter_id, uint64_t suspected_at_s)
+/* Warns once of each suspicion that the coordinator has recorded. The time 0 means none. */
+static void rollback_warn_of_suspicion(const struct client_context *client,
+                                       const struct digest *perimeter_id, uint64_t suspected_at_s)
 {
     char path[PATH_MAX];
     const bool has_path = remember_path(client, perimeter_id,
@@ -82,7 +91,9 @@ static bool head_follow(const struct digest *perimeter_id, struct client_session
     return is_lost;
 }
 
-void rollback_check_head(const struct digest *perimeter_id, struct client_session *session)
+/* Compares the audit log with the remembered head, and remembers the present one. A head that the
+ * log does not continue is kept, and causes a warning until the user removes it. */
+static void rollback_check_head(const struct digest *perimeter_id, struct client_session *session)
 {
     const struct client_context *client = session_context(session);
     char path[PATH_MAX], lost_path[PATH_MAX];
@@ -96,4 +107,13 @@ void rollback_check_head(const struct digest *perimeter_id, struct client_sessio
                      "then move the signed evidence in %s elsewhere",
                      lost_path);
     }
+}
+
+enum exit_code client_session_open(const struct client_context *client,
+                                   struct session_config *config,
+                                   struct client_session **ret_session)
+{
+    static const struct rollback_watch watch = {rollback_warn_of_suspicion, rollback_check_head};
+
+    return session_open_with(client, config, &watch, ret_session);
 }

@@ -2,7 +2,6 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/wire.h"
-#include "lib/client/session/rollback_memory.h"
 #include "lib/crypto/x509.h"
 #include "lib/transport/client.h"
 
@@ -33,6 +32,7 @@ struct client_session {
     struct identity identity;
     struct address_list addresses;
     struct session_relay *relay;
+    const struct rollback_watch *watch;
     bool is_greeted, waits_for_members, timeout_is_fixed, accepts_old_epoch;
     unsigned timeout_s; /* 0: that of the context */
     struct trust_anchor anchor;
@@ -639,9 +639,9 @@ static enum exit_code request_id_fill(struct client_session *session, Tccp__Requ
                                "the coordinator opened no session");
         }
         session->server_session = response->session_opened->session;
-        if (session->role == ROLE_CUSTOMER) {
-            rollback_warn_of_suspicion(session->client, &session->expectation.perimeter_id,
-                                       response->session_opened->rollback_suspected_at_s);
+        if (session->watch && session->role == ROLE_CUSTOMER) {
+            session->watch->warn_of_suspicion(session->client, &session->expectation.perimeter_id,
+                                              response->session_opened->rollback_suspected_at_s);
         }
     }
     ret_id->session = session->server_session;
@@ -829,9 +829,9 @@ bool address_list_needs_identity(const struct address_list *addresses)
     return false;
 }
 
-enum exit_code client_session_open(const struct client_context *client,
-                                   struct session_config *config,
-                                   struct client_session **ret_session)
+enum exit_code session_open_with(const struct client_context *client, struct session_config *config,
+                                 const struct rollback_watch *watch,
+                                 struct client_session **ret_session)
 {
     OWN(client_session) struct client_session *session = calloc(1, sizeof *session);
 
@@ -845,6 +845,7 @@ enum exit_code client_session_open(const struct client_context *client,
         return EXIT_FAILED;
     }
     session->client = client;
+    session->watch = watch;
     session->relay = TAKE(config->relay);
     session->identity = TAKE(config->identity);
     session->anchor = config->anchor;
@@ -874,13 +875,13 @@ static void head_check(struct client_session *session)
     session->overlapped = NULL;
     session_set_waiting(session, NULL, NULL);
     session_restart_timeout(session);
-    rollback_check_head(&session->expectation.perimeter_id, session);
+    session->watch->check_head(&session->expectation.perimeter_id, session);
     session->client = client;
 }
 
 void client_session_close(struct client_session *session)
 {
-    if (session->role == ROLE_CUSTOMER && session->was_answered) {
+    if (session->watch && session->role == ROLE_CUSTOMER && session->was_answered) {
         head_check(session);
     }
     session->done = true;
@@ -939,7 +940,7 @@ static enum exit_code certificate_fetch(const struct client_session *session, st
     config.identity.borrows_key = true;
     config.identity.certificate = (struct bytes){0};
     CLIENT_TRY(identity_make_bare(session->client, &config.identity));
-    CLIENT_TRY(client_session_open(session->client, &config, &bare));
+    CLIENT_TRY(session_open_with(session->client, &config, NULL, &bare));
     bare->expectation = session->expectation;
     session_set_timeout(bare, session->timeout_s);
     return session_enroll(bare, "renew the expired certificate", ret_der, &certificate);

@@ -63,6 +63,17 @@ struct session_config {
 enum exit_code client_session_open(const struct client_context *client,
                                    struct session_config *config,
                                    struct client_session **ret_session);
+/* What a customer's session does about rollbacks of the coordinator (rollback_memory.c). */
+struct rollback_watch {
+    void (*warn_of_suspicion)(const struct client_context *client,
+                              const struct digest *perimeter_id, uint64_t suspected_at_s);
+    void (*check_head)(const struct digest *perimeter_id, struct client_session *session);
+};
+/* The same with a chosen watch. tccp-share is no customer, so it passes NULL, and does not link the
+ * verifier of the audit log. */
+enum exit_code session_open_with(const struct client_context *client, struct session_config *config,
+                                 const struct rollback_watch *watch,
+                                 struct client_session **ret_session);
 void client_session_close(struct client_session *session);
 DEFINE_OWN_POINTER(client_session, client_session_close)
 
