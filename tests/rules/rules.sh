@@ -5,6 +5,8 @@
 
 # shellcheck source=build-aux/build.sh
 . "${BASH_SOURCE[0]%/*}/../../build-aux/build.sh"
+# shellcheck source=tests/rules/sizes.sh
+. "${BASH_SOURCE[0]%/*}/sizes.sh"
 
 # A folder uses only itself and what stands above it. Makefile.am has the order; that of a program's own folders, which
 # stand above its main(), is here.
@@ -12,7 +14,7 @@ SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd
 nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/share nodeagent/pool
 nodeagent/host nodeagent/storage nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console
 nodeagent/migration nodeagent/vm
-lib/client/base lib/client/session lib/client/image lib/client/library lib/client/vm lib/client/disk
+lib/client/base lib/client/session lib/client/share lib/client/image lib/client/library lib/client/vm lib/client/disk
 lib/client/store lib/client/launch lib/client/backup lib/client/audit
 cli/common cli/policy cli/inventory cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm
 cli/backup cli/apply cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor cli/ec2 cli/on_demand"

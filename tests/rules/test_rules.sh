@@ -18,6 +18,7 @@ rule_the_rules_name_what_exists()
     for path in $PURE_LIBRARIES $SANS_IO_LIBRARIES $LAUNCHER; do
         [ -f "$built/$path" ] || printf '%s: not built\n' "$path"
     done
+    sizes_missing
 }
 
 # Most rules start from one of these lists, so each is made only once.

@@ -174,6 +174,37 @@ archive lib/base/bad.c
 launcher 'void bad(void);\nint main(void) { bad(); }\n'
 bites the_launcher_is_small what_the_launcher_links_counts_and_no_more "links $((LAUNCHER_LINES_MAX + 4)) lines"
 
+# large_library LINES: lib/base gets bad(), whose source and header have that many lines together.
+large_library()
+{
+    seq -f '/* %g */' $(($1 - 1)) >"$top/lib/base/bad.h"
+    put lib/base/bad.c 'void bad(void) {}\n'
+    archive lib/base/bad.c
+}
+
+# Links a tccp-share of one line, which calls bad().
+share_service()
+{
+    put cli/share/main.c 'void bad(void); int main(void) { bad(); }\n'
+    mkdir -p "$built/cli"
+    gcc "$top/cli/share/main.c" "$built/lib/base/libbase.a" -o "$built/cli/tccp-share"
+}
+
+large_library 30000
+share_service
+bites the_holders_of_keys_are_small the_share_service_is_bounded '^tccp-share: links 30001 lines'
+large_library 110000
+share_service
+launcher 'void bad(void); int main(void) { bad(); }\n'
+bites the_holders_of_keys_are_small a_file_counts_once_in_the_base '^base-with-share: links 110002 lines'
+large_library 18999
+put lib/base/between.c 'void bad(void); void between(void) { bad(); }\n'
+archive lib/base/between.c
+put lib/perimeter/bundle.c 'void between(void); void bundle_check(void) { between(); }\n'
+mkdir -p "$built/lib/perimeter"
+gcc -c "$top/lib/perimeter/bundle.c" -o "$built/lib/perimeter/bundle.o"
+bites the_holders_of_keys_are_small the_decision_counts_all_that_it_reaches '^release-decision: links 19001 lines'
+
 launcher 'void good_parse(void) {}\nint main(void) {}\n'
 bites no_function_is_defined_twice a_function_has_one_meaning 'main.c: defines good_parse, as lib/base/good.c'
 put tcd/bad.h 'enum vm { VM };\n'

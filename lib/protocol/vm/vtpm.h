@@ -29,6 +29,7 @@ enum { VTPM_SECRET_SIZE = 32 };
 enum vtpm_key { VTPM_KEY_STATE, VTPM_KEY_MIGRATION, VTPM_KEY_CA };
 WARN_UNUSED enum status vtpm_key_derive(struct view secret, enum vtpm_key use,
                                         struct secret *ret_key);
+/* The private key of the CA. */
 WARN_UNUSED enum status vtpm_ca_key(struct view secret, struct private_key **ret_key);
 
 /* For a launch order to the node with this tk_kem. `entropy` must be fresh. */
