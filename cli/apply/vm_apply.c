@@ -136,11 +136,14 @@ static enum exit_code plan_make(const struct cli *cli, const struct apply_survey
     *ret_plan = apply_plan_make(&survey->difference, option_is_set(cli, "restart"));
     switch (ret_plan->obstacle) {
     case APPLY_KEY_IS_FIXED:
-        return report(cli, EXIT_FAILED,
-                      "restore the earlier value, or use another name for a new VM; `tccpctl vm "
-                      "copy` makes one with this VM's data",
-                      "%s differs from the launch of %s, and cannot be changed", ret_plan->subject,
-                      name);
+        return report(
+            cli, EXIT_FAILED,
+            view_begins_with(view_string(ret_plan->subject), "share")
+                ? "`tccpctl vm rekey` with --share, --share-key or --no-share changes it; "
+                  "no-share = true overrides the context's needs-share"
+                : "restore the earlier value, or use another name for a new VM; `tccpctl vm "
+                  "copy` makes one with this VM's data",
+            "%s differs from the launch of %s, and cannot be changed", ret_plan->subject, name);
     case APPLY_NEEDS_RESTART:
         return report(cli, EXIT_FAILED,
                       survey->difference.is_ephemeral

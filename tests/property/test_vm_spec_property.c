@@ -93,7 +93,6 @@ static void field_draw(const struct vm_field *field, struct vm_spec *spec)
         assert_ok(firewall_parse(draw(2) ? "tcp/443,icmp" : "udp/53", &spec->firewall, NULL));
         break;
     case VM_FIELD_SHARE_KEY:
-        spec->has_share = true;
         break;
     case VM_FIELD_DISKS:
         *spec->disks = vm_spec_of_image(&world.vm->manifest).disks[draw(2)];
@@ -129,11 +128,8 @@ static void spec_draw(struct vm_spec *spec)
             field_draw(field, spec);
         }
     }
-    /* A launch chooses the service, and adds the host profile. */
-    if (spec->has_share) {
-        vm_spec_set_share(spec, public_key_spki(world.vm->peer_public));
-        spec->settings.policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
-    }
+    /* A share needs closed members. tests/system/share/client.bats takes it along these paths. */
+    spec->has_share = false;
     if (spec->disk_count > 0 || (spec->machine.options & MACHINE_VTPM) ||
         spec->schedule.has_bucket) {
         spec->is_ephemeral = false;
@@ -157,7 +153,7 @@ static void node_runs(unsigned node, unsigned format)
     struct command host = fixture_storage(&world.core, node, "nas", 0);
 
     host.host_reported.guest_version = format;
-    host.host_reported.capabilities |= CAPABILITY_VTPM | CAPABILITY_KEY_SHARES;
+    host.host_reported.capabilities |= CAPABILITY_VTPM;
     fixture_must(&world.core, host);
 }
 
@@ -313,7 +309,7 @@ static const char *launch(const struct vm_spec *spec)
     if (spec->disk_count > 0) {
         assert_ok(disk_deed_make(
             &(struct disk_deed_content){spec->disks[0].name, VIEW_OF_ARRAY(vm->key), vm->cust_sign,
-                                        spec->second_key.size ? vm->peer_public : NULL},
+                                        spec->second_key.size ? vm->peer_public : NULL, false},
             &vm->scope, &(struct disk_deed_entropy){0}, &deed, &id));
     }
     disk.deed = protobuf_data(bytes_view(&deed));

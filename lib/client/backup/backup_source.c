@@ -70,6 +70,15 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingD
         !view_equal(digest_view(&key.id), protobuf_view(source->disk.status->id))) {
         return refuse(ret_refusal, REFUSAL_PROOF, "the key grant belongs to another disk");
     }
+    /* Only the coordinator says that the disk is attached, and the copy would get its content. */
+    if (disk_key_check_share(&key, vm, ret_refusal) != STATUS_OK) {
+        if (key.needs_share != guest_setup_has_share(vm->request.guest)) {
+            return STATUS_REFUSED;
+        }
+        /* Its maker may have left, which is the usual reason for a rekey. */
+        client_alert(vm->client, "disk-maker-unknown", "%s; check that it is really yours",
+                     ret_refusal->detail);
+    }
     source->id = key.id;
     source->key = TAKE(key.key);
     return disk_origin_open(bytes_view(&key.origin), secret_view(&source->key), &key.id,

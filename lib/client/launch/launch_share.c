@@ -78,6 +78,7 @@ static void announce(const struct launch_job *launch)
 {
     const struct launch_source *source = launch->source;
     const char *name = launch->spec.settings.name;
+    const bool is_expected = launch->request->spec.has_share || launch->request->is_repeat;
 
     if (!launch->spec.has_share) {
         if (source->protection == PROTECTION_NEEDS_SHARE) {
@@ -87,13 +88,10 @@ static void announce(const struct launch_job *launch)
         }
         return;
     }
-    if (!launch->request->spec.has_share && !launch->request->is_repeat) {
-        client_note(launch->client, "%s gets a key share, because %s", name, reason_of(launch));
-    }
     client_note(launch->client,
-                "after a reboot of its node, %s stays down until tccp-share or `tccpctl vm share "
-                "answer` answers for it",
-                name);
+                "%s gets a key share%s%s; after a reboot of its node, it stays down until "
+                "tccp-share or `tccpctl vm share answer` answers for it",
+                name, is_expected ? "" : ", because ", is_expected ? "" : reason_of(launch));
     if (source->is_backup && !source->spec.has_share &&
         digest_is_zero(&launch->request->predecessor)) {
         client_warn(launch->client, "source-had-no-share",

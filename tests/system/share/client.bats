@@ -7,6 +7,8 @@
 claim='the coordinator alone cannot open this VM'
 
 setup_file() {
+    # shellcheck disable=SC2034  # for demo/perimeter.sh
+    perimeter_vm_memory_mib=1024
     share_found 980000
 }
 
@@ -35,7 +37,7 @@ waits_for_share() {
 }
 
 remove() {
-    customer vm delete "$@" --yes
+    customer vm stop "$@" --force --yes && customer vm delete "$@" --yes
 }
 
 is_long() {
@@ -50,6 +52,23 @@ is_long() {
     customer vm list | grep -F 'closed, share'
     customer vm proof verify image/vault.proof | grep -F "$claim"
     [ "$(perimeter_json .key_share vm get vault)" = false ]
+}
+
+page_has() {
+    local url
+
+    url=$(grep '^http://' "$run/web.log") || return
+    curl -sS --noproxy "*" --max-time 30 "$url$1" | grep -F "$2" >/dev/null
+}
+
+@test "the customer's web page shows the claim" {
+    local environment
+
+    customer_environment
+    process_start web "${environment[@]}" "$programs/cli/tccp-web" --open --no-browser
+    eventually 30 web -- page_has '?view=vms' 'closed, share'
+    eventually 30 web -- page_has "?vm=$(customer_json .vm vm get vault)" "$claim"
+    process_end web
 }
 
 @test "a migration and a console answer too, and an operator is told who is awaited" {
@@ -107,11 +126,11 @@ is_long() {
     local service disk
 
     service=$(service_of vault)
-    customer vm export vault --out saved
+    customer vm export vault saved
     customer vm import saved --name imported --no-wait
     customer vm copy vault copied --leave-out secret --no-wait
     disk=$(customer_json .vm vm get vault)
-    customer vm rescue "$(guest_node vault)/state/disks/$disk" --image image --out rescued
+    customer vm rescue "$(find . -type d -name "$disk" -print -quit)" --image image --out rescued
     customer vm import rescued --name rescued --no-wait
     for name in imported copied rescued; do
         has_share $name
@@ -141,7 +160,7 @@ is_long() {
     customer vm apply with.vm
     customer vm apply filed.vm
     run -1 customer vm apply without.vm
-    [[ $output == *share* ]]
+    [[ $output == *"share differs"* ]]
     has_share filed
     remove filed
 }
@@ -188,6 +207,7 @@ api() {
     mkdir amis
     printf 'image = "../image"\nshare = true\n' >amis/safe.vm
     customer vm start vault --no-wait
+    eventually 30 n1 n2 tc1 -- waits_for_share vault
     customer_environment
     process_start ec2 "${environment[@]}" "$programs/cli/tccp-ec2" --images amis --env ec2.env --state ec2.state \
         --listen 127.0.0.1:0
@@ -196,7 +216,7 @@ api() {
     instance=$(api "RunInstances&ImageId=$image&InstanceType=t2.nano" | grep -oP '<instanceId>\K[^<]*')
     eventually 60 ec2 n1 n2 -- instance_runs
     has_share "$instance"
-    eventually 30 n1 n2 -- waits_for_share vault
+    waits_for_share vault
     process_end ec2
 }
 

@@ -53,3 +53,25 @@ TEST(a_backup_without_later_options_has_the_bytes_of_release_0_3)
         assert_true(view_equal(bytes_view(&plaintext), VIEW_OF_ARRAY(released)));
     }
 }
+
+TEST(a_backup_keeps_the_share_in_a_format_that_earlier_releases_refuse)
+{
+    static const uint8_t key[VM_KEY_SIZE], nonce[AEAD_NONCE_SIZE];
+    const struct view service = view_string("the service's public key");
+    const struct digest image = {{1}};
+    OWN(bytes) struct bytes box = {0}, plaintext = {0};
+    struct vm_spec spec = {0}, opened = {0};
+
+    vm_spec_set_share(&spec, service);
+    assert_ok(backup_spec_seal(&spec, VIEW_OF_ARRAY(key), &image, nonce, &box));
+    assert_ok(backup_spec_open(bytes_view(&box), VIEW_OF_ARRAY(key), &image, &opened));
+    assert_true(opened.has_share && view_equal(vm_spec_share_key(&opened), service));
+
+    assert_ok(vm_box_open(VIEW_OF_ARRAY(key), BOX_BACKUP, &image, bytes_view(&box), &plaintext));
+    assert_int_equal(plaintext.data[0], 4);
+    /* That format without a key must not pass for a VM without a share. */
+    plaintext.size -= service.size;
+    plaintext.data[plaintext.size - 1] = 0;
+    assert_status(backup_spec_parse(bytes_view(&plaintext), &(struct vm_spec){0}),
+                  STATUS_MALFORMED);
+}

@@ -14,7 +14,7 @@ static struct bytes deed_of(const struct vm_fixture *vm, const struct private_ke
     struct bytes deed = {0};
 
     assert_ok(disk_deed_make(
-        &(struct disk_deed_content){"data", VIEW_OF_ARRAY(disk_key), maker, other_owner},
+        &(struct disk_deed_content){"data", VIEW_OF_ARRAY(disk_key), maker, other_owner, false},
         &vm->scope, &(struct disk_deed_entropy){.salt = {7}, .envelopes = {{1}, {2}}}, &deed,
         ret_id));
     return deed;

@@ -51,7 +51,7 @@ static struct bytes deed_by(const char *name, const struct private_key *maker,
 
     memcpy(entropy.salt, name, strlen(name));
     assert_ok(disk_deed_make(
-        &(struct disk_deed_content){name, VIEW_OF_ARRAY(world.vm->key), maker, other},
+        &(struct disk_deed_content){name, VIEW_OF_ARRAY(world.vm->key), maker, other, false},
         &world.vm->scope, &entropy, &deed, &id));
     return deed;
 }
