@@ -57,7 +57,7 @@ static inline int fd_open_regular(int directory, const char *path, int flags)
     struct stat info;
 
     if (fd >= 0 &&
-        (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || fcntl(fd, F_SETFL, 0) != 0)) {
+        (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || fcntl(fd, F_SETFL, flags) != 0)) {
         errno = EINVAL;
         return -1;
     }

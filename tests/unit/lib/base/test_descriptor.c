@@ -18,6 +18,22 @@ TEST(a_pipe_a_device_and_a_directory_are_not_opened_as_regular_files)
     fd_close_all(ends, ARRAY_SIZE(ends));
 }
 
+TEST(a_regular_file_that_is_opened_for_appending_keeps_its_content)
+{
+    OWN(fd) int original = memfd_create("test", MFD_CLOEXEC);
+    OWN(fd) int file = -1;
+    uint8_t content[8];
+    char path[32];
+
+    assert_true(fd_write_all(original, view_string("abc")));
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", original);
+    file = fd_open_regular(AT_FDCWD, path, O_WRONLY | O_APPEND);
+    assert_int_equal(fcntl(file, F_GETFL) & O_NONBLOCK, 0);
+    assert_true(fd_write_all(file, view_string("d")));
+    assert_int_equal(pread(original, content, sizeof content, 0), 4);
+    assert_memory_equal(content, "abcd", 4);
+}
+
 TEST(reading_an_endless_file_stops_at_the_writers_limit)
 {
     OWN(fd) int zeroes = open("/dev/zero", O_RDONLY);
