@@ -81,7 +81,7 @@ static bool reading_read(Tccp__HealthReading *message, struct health_measured *r
         !finding_names_are_valid(message->findings) || message->cpu_percent > 100) {
         return false;
     }
-    strcpy(reading->findings.text, message->findings);
+    memcpy(reading->findings.text, message->findings, strlen(message->findings) + 1);
     reading->cpu_percent = message->cpu_percent;
     return details_read(message, reading) &&
            (!message->boot || boot_read(message->boot, &reading->boot)) &&

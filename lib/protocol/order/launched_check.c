@@ -48,8 +48,8 @@ static enum status read_document(struct view document, struct launched *launched
 enum status launched_peek(struct view bytes, struct digest *ret_vm, struct refusal *refusal)
 {
     OWN(signed_message) struct signed_message message = {{0}, {0}};
-    struct digest measurement;
-    struct launched launched;
+    struct digest measurement = {{0}};
+    struct launched launched = {0};
 
     TRY(signed_message_parse(SIGNED_LAUNCHED, bytes, &message, refusal));
     TRY(read_document(bytes_view(&message.document), &launched, &measurement, refusal));
@@ -62,8 +62,8 @@ enum status launched_check(struct view bytes, const struct launched_expectation 
                            struct refusal *refusal)
 {
     OWN(bytes) struct bytes document = {0};
-    struct launched launched;
-    struct digest measurement;
+    struct launched launched = {0};
+    struct digest measurement = {{0}};
 
     TRY(signed_message_check(SIGNED_LAUNCHED, bytes, &expectation->scope, expectation->tk_sign,
                              &document, refusal));
