@@ -64,6 +64,7 @@ static const struct answer_rule status_rules[] = {
     {"vms_backup_blocked", .show = SHOW_NEVER},
     {"vms_backup_failed", .show = SHOW_NEVER},
     {"vms_shutdown_announced", .show = SHOW_NEVER},
+    {"vms_waiting_for_share", .show = SHOW_NEVER},
     {"date_changed_at_s", .show = SHOW_NEVER},
     {"vms_network_problem", .show = SHOW_NEVER},
     {"second_disks_not_erased", .show = SHOW_NEVER},

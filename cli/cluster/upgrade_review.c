@@ -151,6 +151,10 @@ static void vms_review(const Tccp__VmsReply *vms, struct value *stops, struct va
             finding_add(stops, "vm-has-no-destination", vm->name,
                         "`tccpctl vm migrate` gives each node's reason",
                         "no other node can take VM %s from %s", vm->name, vm->node);
+        } else if (vm->mobility == TCCP__MOBILITY__MOBILITY_NO_SHARE_SERVICE) {
+            finding_add(stops, "vm-share-unavailable", vm->name,
+                        "ask its owner to run `tccp-share`",
+                        "VM %s on %s cannot move without its key share", vm->name, vm->node);
         } else if (vm_is_in(vm, WIRE_VM_PAUSED)) {
             finding_add(stops, "vm-paused", vm->name, "`tccpctl vm get` says why",
                         "VM %s on %s is paused", vm->name, vm->node);

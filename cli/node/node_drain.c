@@ -47,9 +47,40 @@ struct drain {
 
 /* --- one VM --- */
 
+/* The drain does not wait for a customer, who may be away for weeks. Once it has given up on the
+ * share, that stays so, because a denial is no longer shown after the migration was cancelled. */
+static void share_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node)
+{
+    const bool is_absent = status->share_service.len > 0 && !status->share_service_connected;
+    const bool is_under_way = status->migration != 0 || vm_is_being_saved(status);
+    const bool waits = status->share_waits_since_s != 0;
+    const bool is_unserved =
+        waits ? is_absent || *status->share_denial : is_absent && !is_under_way;
+
+    if (is_unserved && vm->unserved_rounds < DRAIN_SHARE_ROUNDS) {
+        vm->unserved_rounds++;
+    } else if (vm->unserved_rounds > 0 && vm->unserved_rounds < DRAIN_SHARE_ROUNDS) {
+        vm->unserved_rounds = 0;
+        vm->reason[0] = '\0';
+    }
+    vm->must_cancel = vm->unserved_rounds == DRAIN_SHARE_ROUNDS && waits && status->migration != 0;
+    if (is_unserved && vm->state != DRAIN_LEFT) {
+        (void)snprintf(vm->reason, sizeof vm->reason, "it needs its key share, and %s%.64s",
+                       is_absent ? "its owner's tccp-share is not connected"
+                                 : "its owner has denied that: ",
+                       is_absent ? "" : status->share_denial);
+    }
+    /* A node that lacks the share itself cannot save the VM's memory either. */
+    if (vm->unserved_rounds == DRAIN_SHARE_ROUNDS && status->migration == 0 &&
+        strcmp(status->share_waiting_node, node) == 0) {
+        vm->state = DRAIN_LEFT;
+    }
+}
+
 void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node)
 {
     vm->copied_size = vm->copy_size = 0;
+    vm->must_cancel = false;
     if (status && (vm_shutdown_has_begun(status) ||
                    wire_shutdown_of(status->shutdown) == WIRE_SHUTDOWN_DUE)) {
         vm->state = vm_has_ended(status) ? DRAIN_SHUT_DOWN : DRAIN_STOPS;
@@ -76,6 +107,7 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
     vm->may_suspend = status->may_suspend && !vm_is_in(status, WIRE_VM_PAUSED);
     if (status->migration != 0 || vm_is_being_saved(status)) {
         vm->state = DRAIN_MOVES;
+        share_look(vm, status, node);
         return;
     }
     if (TAKE(vm->is_suspending)) {
@@ -93,6 +125,7 @@ void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char
     if (vm->state != DRAIN_LEFT) {
         vm->state = vm->failures < DRAIN_FAILURE_MAX ? DRAIN_WAITS : DRAIN_LEFT;
     }
+    share_look(vm, status, node);
 }
 
 void drain_vm_refused(struct drain_vm *vm, const struct refusal *refusal)
@@ -138,6 +171,13 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     enum exit_code exit_code;
 
+    if (vm->unserved_rounds == DRAIN_SHARE_ROUNDS) {
+        vm->state = DRAIN_LEFT;
+        return vm->may_suspend ? vm_ask_to_suspend(drain, vm) : EXIT_DONE;
+    }
+    if (vm->unserved_rounds > 0) {
+        return EXIT_DONE;
+    }
     message.vm = protobuf_data(digest_view(&vm->subject.vm));
     exit_code = session_try(drain->session, SESSION_CHANGE, "move a VM",
                             ADMIN_REQUEST(vm_migrate, &message), &response);
@@ -152,6 +192,22 @@ static enum exit_code vm_ask_away(struct drain *drain, struct drain_vm *vm)
     }
     drain_vm_refused(vm, session_refusal_said(drain->session));
     return vm->state == DRAIN_LEFT && vm->may_suspend ? vm_ask_to_suspend(drain, vm) : EXIT_DONE;
+}
+
+/* If the share has arrived meanwhile, this is refused, and the next look shows the migration. */
+static enum exit_code vm_ask_to_stay(struct drain *drain, struct drain_vm *vm)
+{
+    Tccp__VmMigrateCancel message = TCCP__VM_MIGRATE_CANCEL__INIT;
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    enum exit_code exit_code;
+
+    message.vm = protobuf_data(digest_view(&vm->subject.vm));
+    exit_code = session_try(drain->session, SESSION_CHANGE, "cancel a migration",
+                            ADMIN_REQUEST(vm_migrate_cancel, &message), &response);
+    if (exit_code == EXIT_DONE) {
+        vm->migration = 0;
+    }
+    return session_refusal(drain->session) == REFUSAL_NONE ? exit_code : EXIT_DONE;
 }
 
 /* --- announced shutdowns --- */
@@ -412,6 +468,11 @@ static void tell(struct drain *drain, bool is_first)
 
 static enum exit_code move_some(struct drain *drain)
 {
+    for (size_t i = 0; i < drain->count; i++) {
+        if (drain->vms[i].must_cancel) {
+            CLI_TRY(vm_ask_to_stay(drain, &drain->vms[i]));
+        }
+    }
     for (size_t i = 0; i < drain->count && count_of(drain, DRAIN_MOVES) < MOVING_MAX; i++) {
         if (drain->vms[i].state == DRAIN_WAITS) {
             CLI_TRY(vm_ask_away(drain, &drain->vms[i]));

@@ -26,16 +26,20 @@ struct drain_vm {
     uint64_t copied_size,
         copy_size; /* bytes of its disk that moves, or of a snapshot before that */
     char reason[256];
-    bool is_forbidden;      /* to migrate, by its policy */
-    uint64_t shutdown_at_s; /* 0: none is announced */
-    bool is_deferred;       /* That time has come, but it could not start again. */
-    bool was_announced;     /* The drain has asked for that, whatever the answer. */
+    bool is_forbidden;        /* to migrate, by its policy */
+    uint64_t shutdown_at_s;   /* 0: none is announced */
+    bool is_deferred;         /* That time has come, but it could not start again. */
+    bool was_announced;       /* The drain has asked for that, whatever the answer. */
+    unsigned unserved_rounds; /* for which its key share has not been available */
+    bool must_cancel;         /* Its migration has waited for that share for too long. */
 };
 
 /* So many migrations of one VM fail before it is left where it is. */
 enum { DRAIN_FAILURE_MAX = 3 };
 /* That is about 15 seconds. */
 enum { DRAIN_CLEANUP_ROUNDS = 50 };
+/* A key-share service needs a few seconds to find a new leader. */
+enum { DRAIN_SHARE_ROUNDS = 12 };
 
 /* What the coordinator says of it now; NULL: there is no such VM any more. */
 void drain_vm_look(struct drain_vm *vm, const Tccp__VmStatus *status, const char *node);

@@ -19,6 +19,7 @@ OPTIONS(vm_proof_options) = {
 };
 OPTIONS(vm_migrate_options) = {
     {"node", 0, "NODE", "the destination node (default: the coordinator chooses)"},
+    {"cancel", 0, NULL, "abort a migration that is waiting for the VM's key share"},
     OPTIONS_END,
 };
 OPTIONS(vm_start_options) = {

@@ -2,6 +2,7 @@
 #include "cli/vm/vm_migrate.h"
 
 #include "cli/common/output.h"
+#include "cli/common/result.h"
 #include "cli/common/vm_command.h"
 #include "cli/vm/vm_commands.h"
 
@@ -73,7 +74,16 @@ enum exit_code vm_migrate(struct cli *cli)
     const struct vm_target target = vm_target_of(cli);
     struct migration_summary summary;
 
+    if (option_is_set(cli, "cancel") && option_is_set(cli, "node")) {
+        return report_usage(cli, "--cancel and --node exclude each other");
+    }
     CLI_TRY(cli_session_open(cli, false, &session));
+    if (option_is_set(cli, "cancel")) {
+        CLI_TRY(client_vm_migrate_cancel(session, &target, &result));
+        result_print(cli, "the migration of %s is cancelled, and the VM stays on its node",
+                     result.vm->name);
+        return done_show(cli, result.response->done);
+    }
     CLI_TRY(client_vm_migrate(session, &target, option_value(cli, "node"), &result, &summary));
     if (!target.waits) {
         note(cli,

@@ -73,6 +73,7 @@ enum admin_when {
     X(VM_STOP, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_stop)                                        \
     X(VM_DELETE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_delete)                                    \
     X(VM_MIGRATE, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate)                                  \
+    X(VM_MIGRATE_CANCEL, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_migrate_cancel)                    \
     X(VM_START, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_start)                                      \
     X(VM_REBOOT, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_reboot)                                    \
     X(VM_SUSPEND, CUSTOMER | OPERATOR, AT_ONCE, admin_vm_suspend)                                  \

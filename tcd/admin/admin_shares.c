@@ -3,6 +3,7 @@
 
 #include "lib/base/message.h"
 #include "tcd/admin/admin_list.h"
+#include "tcd/admin/admin_vms.h"
 #include "tcd/core/cluster/rotation.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/share/share_relay.h"
@@ -175,6 +176,33 @@ void admin_share_answer(struct admin_call *call)
     } else {
         admin_refuse_or_fail(call, status, &refusal);
     }
+}
+
+void admin_vm_migrate_cancel(struct admin_call *call)
+{
+    const struct admin *admin = call->session->admin;
+    const Tccp__RequestId *id = call->request->id;
+    const struct vm *vm = admin_has_level(call, LEVEL_KEY_SHARES, "key shares")
+                              ? admin_find_vm(call, call->request->vm_migrate_cancel->vm)
+                              : NULL;
+    struct command command = {.kind = COMMAND_MIGRATION_ABORTED,
+                              .migration.reason = "cancelled while it waited for the key share"};
+    struct outcome earlier;
+
+    if (!vm) {
+        return;
+    }
+    /* A request that is sent again gets its first result from the state. */
+    if (!(id && registry_result(admin_registry(admin), id->session, id->number, &earlier)) &&
+        (vm->state != VM_MIGRATING || !share_waits_find(admin->reconciler->waits, vm))) {
+        admin_refuse_with(call, REFUSAL_WRONG_STATE,
+                          "it has no migration that is waiting for its key share");
+        return;
+    }
+    command.migration.migration = vm->migration;
+    command.rests.generation = vm->generation;
+    call->changed_vm = vm->id;
+    admin_propose(call, &command);
 }
 
 /* --- in the list of VMs --- */

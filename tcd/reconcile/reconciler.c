@@ -371,7 +371,7 @@ struct reconciler *reconciler_new(const struct reconciler_config *config)
     self->services = share_services_new(context);
     self->waits = share_waits_new(context, self->services);
     self->relay = share_relay_new(context, self->waits);
-    self->keys = key_release_new(context);
+    self->keys = key_release_new(context, self->waits);
     self->proofs = launch_proofs_new(context, self->keys);
     self->fencing = fencing_new(context, self->keys);
     self->unknown = unknown_vms_new(context);

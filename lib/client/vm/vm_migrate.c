@@ -105,3 +105,14 @@ enum exit_code client_vm_migrate(struct client_session *session, const struct vm
     ret_summary->duration_s = (time_boot_ms() - begun_ms + 500) / 1000;
     return EXIT_DONE;
 }
+
+enum exit_code client_vm_migrate_cancel(struct client_session *session,
+                                        const struct vm_target *target, struct vm_result *result)
+{
+    Tccp__VmMigrateCancel message = TCCP__VM_MIGRATE_CANCEL__INIT;
+    const struct vm_goal goal = {"cancel the migration", ADMIN_REQUEST(vm_migrate_cancel, &message),
+                                 &message.vm, NULL, NULL};
+
+    CLIENT_TRY(vm_target_find(session, target, result));
+    return vm_goal_reach(session, target, &goal, result);
+}

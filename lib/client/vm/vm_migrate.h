@@ -21,6 +21,10 @@ enum exit_code client_vm_migrate(struct client_session *session, const struct vm
                                  const char *node, struct vm_result *result,
                                  struct migration_summary *ret_summary);
 
+/* Aborts a migration that is waiting for the VM's key share. The VM stays on its node. */
+enum exit_code client_vm_migrate_cancel(struct client_session *session,
+                                        const struct vm_target *target, struct vm_result *result);
+
 /* `done` is the answer to a migration or a resume. A quiet context gets this warning too. */
 void vm_cpu_warn_if_unchecked(const struct client_context *client, const char *name,
                               const Tccp__Done *done);

@@ -544,6 +544,12 @@ static void look_at_disks(const struct finder *finder)
              "lost VMs wait for a node that reaches their disks (%u)",
              status->vms_waiting_for_node);
     }
+    if (status->vms_waiting_for_share) {
+        tell(finder, PROBLEM_VMS_WAITING_FOR_SHARE, "",
+             "their owners have to run `tccp-share`; `tccpctl vm list` names the VMs, and `tccpctl "
+             "vm get NAME` shows a denial",
+             "VMs are waiting for their key shares (%u)", status->vms_waiting_for_share);
+    }
     if (status->vms_not_erased) {
         tell(finder, PROBLEM_VMS_NOT_ERASED, "",
              "`tccpctl vm list --all -o wide` names them; bring back their nodes, or `tccpctl node "

@@ -95,7 +95,8 @@ const char *severity_name(enum severity severity);
     X(VMS_UNHEALTHY, "vms-unhealthy", NONE)                                                        \
     X(VMS_UNKNOWN, "vms-unknown", TICKET)                                                          \
     X(VMS_UNRESPONSIVE, "vms-unresponsive", TICKET)                                                \
-    X(VMS_WAITING_FOR_NODE, "vms-waiting-for-node", TICKET)
+    X(VMS_WAITING_FOR_NODE, "vms-waiting-for-node", TICKET)                                        \
+    X(VMS_WAITING_FOR_SHARE, "vms-waiting-for-share", NONE)
 
 enum problem_kind {
 #define X(kind, code, severity) PROBLEM_##kind,

@@ -32,14 +32,16 @@ struct key_record {
 
 struct key_release {
     struct reconcile_context *context;
+    const struct share_waits *waits;
     struct record_map *records;
 };
 
-struct key_release *key_release_new(struct reconcile_context *context)
+struct key_release *key_release_new(struct reconcile_context *context,
+                                    const struct share_waits *waits)
 {
     struct key_release *keys = context_allocate(context, sizeof *keys);
 
-    *keys = (struct key_release){.context = context};
+    *keys = (struct key_release){.context = context, .waits = waits};
     keys->records = record_map_new(context, RECORD_PER_VM, sizeof(struct key_record), NULL);
     return keys;
 }
@@ -561,9 +563,14 @@ void key_release_assume_lost(struct key_release *keys, const struct vm *vm)
 void key_release_repeat(struct key_release *keys, const struct vm *vm, const struct node *node,
                         enum key_recipient recipient, uint64_t interval_ms)
 {
-    if (context_reaches(keys->context, node) &&
-        context_is_due(keys->context, &record_get(keys, &vm->id)->order.attempted_ms,
-                       interval_ms)) {
+    struct sent_order *order = &record_get(keys, &vm->id)->order;
+
+    /* The node has this order, and each further release would be an entry in the audit log. */
+    if (order->generation == vm->generation && !order->was_withheld &&
+        share_waits_on(keys->waits, vm, node->id)) {
+        order->attempted_ms = keys->context->now_ms;
+    } else if (context_reaches(keys->context, node) &&
+               context_is_due(keys->context, &order->attempted_ms, interval_ms)) {
         context_propose(keys->context, vm, node,
                         &(struct command){.kind = COMMAND_KEY_REISSUED,
                                           .vm.destination = recipient == KEY_FOR_DESTINATION});

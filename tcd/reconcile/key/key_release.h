@@ -20,6 +20,7 @@
 #include "lib/protocol/order/launch_proof.h"
 #include "lib/protocol/vm/ticket.h"
 #include "tcd/reconcile/base/throttle.h"
+#include "tcd/reconcile/share/share_waits.h"
 
 /* The last launch order that this leader has sent for a VM. */
 struct sent_order {
@@ -35,14 +36,16 @@ struct sent_order {
 
 enum key_recipient { KEY_FOR_OWNER, KEY_FOR_DESTINATION };
 
-struct key_release *key_release_new(struct reconcile_context *context);
+struct key_release *key_release_new(struct reconcile_context *context,
+                                    const struct share_waits *waits);
 
 /* Seals the key to the VM's owner, or to the destination of its migration, and sends the order.
  * Call it only from the proposal_done of LAUNCH_AUTHORIZED, KEY_REISSUED, VM_READOPTED,
  * RESTART_AUTHORIZED, OWNERSHIP_REVERTED or MIGRATION_AUTHORIZED. */
 void key_release_begin(struct key_release *keys, const struct digest *vm_id,
                        enum order_purpose purpose);
-/* Proposes KEY_REISSUED if the node is connected and the last attempt is old enough. */
+/* Proposes KEY_REISSUED if the node is connected and the last attempt is old enough. Time that the
+ * node spends waiting for the VM's key share does not count. */
 void key_release_repeat(struct key_release *keys, const struct vm *vm, const struct node *node,
                         enum key_recipient recipient, uint64_t interval_ms);
 /* Has the node prove again that it runs the VM, which it does in answer to a new order. */

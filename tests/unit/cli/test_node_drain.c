@@ -89,3 +89,58 @@ TEST(only_after_a_failed_migration_does_a_vm_wait_for_a_place)
     }
     assert_int_equal(vm.state, DRAIN_LEFT);
 }
+
+static void look_patiently(struct drain_vm *vm, const Tccp__VmStatus *status)
+{
+    for (unsigned round = 0; round < DRAIN_SHARE_ROUNDS; round++) {
+        assert_false(vm->must_cancel);
+        drain_vm_look(vm, status, "n1");
+    }
+}
+
+TEST(a_service_that_returns_soon_does_not_keep_a_vm_from_moving)
+{
+    struct drain_vm vm = {.state = DRAIN_WAITS};
+    Tccp__VmStatus status = status_of("running", "n1", 0, 0);
+
+    status.share_service = protobuf_data(view_string("a key"));
+    drain_vm_look(&vm, &status, "n1");
+    assert_int_equal(vm.unserved_rounds, 1);
+    status.share_service_connected = true;
+    look_patiently(&vm, &status);
+    assert_int_equal(vm.unserved_rounds, 0);
+    assert_string_equal(vm.reason, "");
+}
+
+TEST(a_migration_whose_share_is_denied_is_cancelled_and_not_tried_again)
+{
+    struct drain_vm vm = {.state = DRAIN_WAITS};
+    Tccp__VmStatus status = status_of("migrating", "n1", 3, 2);
+
+    status.share_service = protobuf_data(view_string("a key"));
+    status.share_service_connected = true;
+    status.share_waits_since_s = 1;
+    status.share_waiting_node = protobuf_string("n2");
+    look_patiently(&vm, &status);
+    status.share_denial = protobuf_string("not-closed");
+    look_patiently(&vm, &status);
+    assert_true(vm.must_cancel);
+
+    status = status_of("running", "n1", 0, 3);
+    drain_vm_look(&vm, &status, "n1");
+    assert_true(!vm.must_cancel && vm.unserved_rounds == DRAIN_SHARE_ROUNDS);
+    assert_non_null(strstr(vm.reason, "denied that: not-closed"));
+}
+
+TEST(a_vm_is_left_if_its_own_node_waits_for_the_share)
+{
+    struct drain_vm vm = {.state = DRAIN_WAITS};
+    Tccp__VmStatus status = status_of("launching", "n1", 0, 0);
+
+    status.share_service = protobuf_data(view_string("a key"));
+    status.share_waits_since_s = 1;
+    status.share_waiting_node = protobuf_string("n1");
+    look_patiently(&vm, &status);
+    assert_int_equal(vm.state, DRAIN_LEFT);
+    assert_non_null(strstr(vm.reason, "tccp-share is not connected"));
+}

@@ -137,6 +137,8 @@ TEST(a_vm_that_cannot_move_blocks_unless_it_may_be_stopped_or_has_ended)
     review_expect(&w, "vm-paused:web", "");
     w.vm.mobility = TCCP__MOBILITY__MOBILITY_NO_DESTINATION;
     review_expect(&w, "vm-has-no-destination:web", "");
+    w.vm.mobility = TCCP__MOBILITY__MOBILITY_NO_SHARE_SERVICE;
+    review_expect(&w, "vm-share-unavailable:web", "");
     w.vm.mobility = TCCP__MOBILITY__MOBILITY_FORBIDDEN;
     review_expect(&w, "vm-may-not-migrate:web", "");
     w.facts.may_stop_vms = true;

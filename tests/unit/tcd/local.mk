@@ -58,6 +58,7 @@ UNIT_TCD = \
 	tests/unit/tcd/reconcile/test_vm_disks \
 	tests/unit/tcd/reconcile/test_vm_exports \
 	tests/unit/tcd/reconcile/test_vm_guests \
+	tests/unit/tcd/reconcile/test_share_relay \
 	tests/unit/tcd/reconcile/test_vm_health \
 	tests/unit/tcd/reconcile/test_reconciler \
 	tests/unit/tcd/reconcile/test_vm_policy \
@@ -151,6 +152,7 @@ tests_unit_tcd_reconcile_test_capabilities_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_second_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_snapshots_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_tokens_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_share_relay_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_health_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_guests_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_nodes_test_console_relay_LDADD = $(LINK_TCD) $(LINK_TEST)

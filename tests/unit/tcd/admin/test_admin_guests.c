@@ -3,6 +3,7 @@
 
 #include "lib/base/text.h"
 #include "lib/protocol/disk/disk_message.h"
+#include "lib/protocol/share/share_keys.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/transport/timer.h"
@@ -154,6 +155,23 @@ static struct guest_setup *setup_make(const char *network)
     return setup;
 }
 
+/* While this is set, a launch has a key share with that policy. */
+static const struct launch_policy *share_policy;
+
+static void share_add(struct guest_setup *setup, const struct launch_policy *policy)
+{
+    const struct vm_fixture *vm = world.vm;
+    const struct guest_secrets secrets = {.nonce = VIEW_OF_ARRAY(vm->nonce),
+                                          .key = VIEW_OF_ARRAY(vm->key)};
+    OWN(bytes) struct bytes bytes = {0};
+
+    assert_ok(launch_policy_build(policy, &bytes));
+    assert_ok(share_seal(
+        setup, &secrets,
+        &(struct share_offer){vm->scope.perimeter_id, vm->peer_public, bytes_view(&bytes)},
+        vm_entropy));
+}
+
 /* network NULL: of guest version 1. client_max: the highest version that the client knows. */
 static const char *launch_with(const struct launch_policy *wanted, const char *network,
                                enum cpu_level cpu, uint32_t client_max)
@@ -179,6 +197,9 @@ static const char *launch_with(const struct launch_policy *wanted, const char *n
                                                    .expiry_s = time_wall_s() + 3600},
                           &vm->scope, authority_tc_kem_point(world.leader.keyring.authority),
                           &digest, vm_entropy, &ticket));
+    if (share_policy) {
+        share_add(setup, share_policy);
+    }
     assert_ok(launch_request_make(
         &(struct launch_request_content){.name = "web",
                                          .image_manifest = bytes_view(&manifest),
@@ -743,4 +764,23 @@ TEST(a_node_hears_of_a_change_without_waiting_for_a_tick)
     assert_string_equal(
         ask(vm->customer, admin_vm_stop, &(Tccp__AdminRequest){.vm_stop = &message}), "none");
     assert_true(sent_count > 0);
+}
+
+TEST(a_share_needs_its_level_its_format_and_the_policy_of_the_ticket)
+{
+    const struct launch_policy closed = {.health.host_traits = 1U << TRAIT_HOST_PROFILE};
+    struct launch_policy looser = closed;
+
+    looser.may_migrate = true;
+    share_policy = &closed;
+    customer_add();
+    assert_string_equal(launch_with(&closed, "lan", CPU_HOST, GUEST_VERSION_FIFTH - 1),
+                        "malformed");
+    assert_string_equal(launch_with(&looser, "lan", CPU_HOST, GUEST_VERSION_FIFTH), "ticket");
+
+    restart_at_level(LEVEL_KEY_SHARES - 1);
+    customer_add();
+    assert_string_equal(launch_with(&closed, "lan", CPU_HOST, GUEST_VERSION_FIFTH), "level");
+    assert_non_null(strstr(world.refusal.detail, "--share"));
+    share_policy = NULL;
 }

@@ -5,10 +5,11 @@
 #include "tcd/admin/admin_call.h"
 
 #include "tests/support/cluster/leader_fixture.h"
+#include "tests/support/vm/guest_fixture.h"
 #include "tests/unit/tcd/wire.h"
 
 enum { CALLS_MAX = 2000 };
-enum { ALICE, BOB, USER_COUNT }; /* operators */
+enum { ALICE, BOB, SERVICE, USER_COUNT }; /* two operators, and a bare key */
 
 static struct {
     struct fixture core;
@@ -105,6 +106,7 @@ static int teardown(UNUSED void **state)
     shares_free(&world.users);
     bytes_free(&world.certificates[ALICE]);
     bytes_free(&world.certificates[BOB]);
+    bytes_free(&world.certificates[SERVICE]);
     public_key_free(world.credentials.tc_sign);
     leader_stop(&world.leader);
     return 0;
@@ -130,11 +132,14 @@ static void ask(struct api_session *session, Tccp__AdminRequest__KindCase kind)
     Tccp__AdminRequest request = TCCP__ADMIN_REQUEST__INIT;
     Tccp__AuditNote note = TCCP__AUDIT_NOTE__INIT;
     Tccp__NodesList nodes = TCCP__NODES_LIST__INIT;
+    Tccp__ReferenceGet reference = TCCP__REFERENCE_GET__INIT;
     OWN(bytes) struct bytes frame = {0};
 
     request.kind_case = kind;
     if (kind == TCCP__ADMIN_REQUEST__KIND_AUDIT_NOTE) {
         request.audit_note = &note;
+    } else if (kind == TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET) {
+        request.reference_get = &reference;
     } else {
         request.nodes_list = &nodes;
     }
@@ -175,6 +180,59 @@ TEST(a_user_has_so_many_connections_and_is_told)
     wires[MAX + 1] = wire_new(&world.wires);
     sessions[0] = connect_as(ALICE, wires[MAX + 1]);
     assert_true(wires[MAX + 1]->near->is_recognised);
+    for (unsigned i = 0; i <= MAX; i++) {
+        sessions[i]->on_close(sessions[i], STATUS_OK, "");
+    }
+}
+
+static void launch_with_share(const struct private_key *service)
+{
+    struct command command = fixture_command(&world.core, COMMAND_USER_ADDED);
+    uint8_t key[CORE_KEY_SIZE_MAX];
+
+    fixture_raise_level(world.core.registry);
+    strcpy(command.user_added.name.text, "carol");
+    command.user_added.role = USER_CUSTOMER;
+    command.user_added.key = fixture_key(FIXTURE_ALICE, key);
+    fixture_must(&world.core, command);
+    fixture_register(&world.core, 0);
+    command = fixture_host(&world.core, 0);
+    command.host_reported.guest_version = GUEST_VERSION_FIFTH;
+    command.host_reported.capabilities |= CAPABILITY_KEY_SHARES;
+    fixture_must(&world.core, command);
+    command = fixture_guest_launch(&world.core, 1, 0);
+    command.launch_authorized.guest.network_count = 0;
+    command.launch_authorized.guest.traits.version = GUEST_VERSION_FIFTH;
+    command.launch_authorized.guest.traits.share_service = sha256(private_key_spki(service));
+    fixture_must(&world.core, command);
+    share_services_note(world.leader.reconciler->services, fixture_vm(&world.core, 1));
+}
+
+TEST(a_bare_key_keeps_so_many_connections_once_a_vm_names_it)
+{
+    enum { MAX = ADMIN_CONNECTION_OF_USER_MAX };
+    OWN(private_key) struct private_key *key = NULL;
+    struct wire *wires[MAX + 1];
+    struct api_session *sessions[MAX + 1];
+
+    assert_ok(private_key_generate(KEY_ECDSA_P256, &key));
+    assert_ok(certificate_make_bare(key, time_wall_s() - 60, time_wall_s() + 3600,
+                                    &world.certificates[SERVICE]));
+    for (unsigned i = 0; i <= MAX; i++) {
+        wires[i] = wire_new(&world.wires);
+        sessions[i] = connect_as(SERVICE, wires[i]);
+    }
+    ask(sessions[0], TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET);
+    assert_true(world.call_count == 0 && !wires[0]->near->is_recognised);
+
+    launch_with_share(key);
+    for (unsigned i = 0; i <= MAX; i++) {
+        ask(sessions[i], TCCP__ADMIN_REQUEST__KIND_NODES_LIST);
+        ask(sessions[i], TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET);
+        assert_int_equal(world.call_count, 1);
+        assert_int_equal(wires[i]->near->is_recognised, i < MAX);
+        answer_last();
+    }
     for (unsigned i = 0; i <= MAX; i++) {
         sessions[i]->on_close(sessions[i], STATUS_OK, "");
     }

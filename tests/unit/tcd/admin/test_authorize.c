@@ -2,6 +2,8 @@
 
 #include "tests/support/base/test.h"
 
+#include <string.h>
+
 static bool may(enum caller caller, Tccp__AdminRequest__KindCase kind)
 {
     struct refusal refusal = {0};
@@ -32,17 +34,18 @@ TEST(nodes_are_no_callers)
     assert_false(may(CALLER_COUNT, TCCP__ADMIN_REQUEST__KIND_STATUS));
 }
 
-TEST(a_key_without_a_certificate_may_only_enroll)
+TEST(a_key_without_a_certificate_may_only_enroll_and_answer_for_key_shares)
 {
-    assert_true(may(CALLER_UNKNOWN, TCCP__ADMIN_REQUEST__KIND_ENROLL));
-    for (int kind = TCCP__ADMIN_REQUEST__KIND_STATUS; kind <= TCCP__ADMIN_REQUEST__KIND_LEVEL_RAISE;
-         kind++) {
-        struct refusal refusal = {0};
+    for (unsigned i = 0; i < tccp__admin_request__descriptor.n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &tccp__admin_request__descriptor.fields[i];
+        const Tccp__AdminRequest__KindCase kind = field->id;
+        const bool is_open =
+            kind == TCCP__ADMIN_REQUEST__KIND_ENROLL || strncmp(field->name, "share_", 6) == 0;
 
-        if (kind != TCCP__ADMIN_REQUEST__KIND_ENROLL) {
-            assert_status(authorize(CALLER_UNKNOWN, (Tccp__AdminRequest__KindCase)kind, &refusal),
-                          STATUS_REFUSED);
-        }
+        assert_int_equal(authorize(CALLER_UNKNOWN, kind, NULL) == STATUS_OK, is_open);
+        assert_int_equal(authorize(CALLER_SERVICE, kind, NULL) == STATUS_OK,
+                         is_open || kind == TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET ||
+                             kind == TCCP__ADMIN_REQUEST__KIND_REFERENCE_GET);
     }
 }
 
