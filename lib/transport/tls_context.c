@@ -100,6 +100,18 @@ static enum status chain_load(struct tls_context *context, const struct tls_conf
     return STATUS_OK;
 }
 
+/* OpenSSL knows the hybrid group and this syntax from version 3.5 on. The slash makes a server
+ * prefer that group. The stars make a client send both key shares, so that an older server needs no
+ * second round trip. */
+static bool groups_apply(SSL_CTX *ssl)
+{
+    if (SSL_CTX_set1_groups_list(ssl, "*X25519MLKEM768/*X25519:P-256") == 1) {
+        return true;
+    }
+    ERR_clear_error();
+    return SSL_CTX_set1_groups_list(ssl, "X25519:P-256") == 1;
+}
+
 static enum status settings_apply(struct tls_context *context, const struct tls_config *config)
 {
     SSL_CTX *ssl = context->ssl;
@@ -126,8 +138,7 @@ static enum status settings_apply(struct tls_context *context, const struct tls_
         SSL_CTX_set_max_proto_version(ssl, TLS1_3_VERSION) != 1 ||
         SSL_CTX_set_ciphersuites(ssl, "TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256:"
                                       "TLS_CHACHA20_POLY1305_SHA256") != 1 ||
-        SSL_CTX_set1_groups_list(ssl, "X25519:P-256") != 1 ||
-        SSL_CTX_set1_sigalgs_list(ssl, "ECDSA+SHA256:ed25519") != 1 ||
+        !groups_apply(ssl) || SSL_CTX_set1_sigalgs_list(ssl, "ECDSA+SHA256:ed25519") != 1 ||
         SSL_CTX_set1_client_sigalgs_list(ssl, "ECDSA+SHA256:ed25519") != 1 ||
         SSL_CTX_set_num_tickets(ssl, 0) != 1 || SSL_CTX_set_max_early_data(ssl, 0) != 1 ||
         SSL_CTX_set_recv_max_early_data(ssl, 0) != 1) {

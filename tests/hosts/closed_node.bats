@@ -74,6 +74,20 @@ waited_for_time() {
     [[ $(tccpctl host log "$1" --wait | grep -E "^$2: | clock-synchronized " | sed -n 1p) == *clock-synchronized* ]]
 }
 
+# tls_retry HOST PORT: prints the answer to a ClientHello without key shares, in hexadecimal. Such an answer names the
+# group that the server wants. The client offers X25519 (001d) before X25519MLKEM768 (11ec).
+tls_retry() {
+    local extensions=002b0003020304000a00060004001d11ec000d000400020403003300020000 hello header server
+
+    extensions+=0010000f000d0c$(printf tccp-admin/1 | xxd -p)
+    hello=$(printf '0303%064d00000213020100%04x%s' 0 $((${#extensions} / 2)) "$extensions")
+    exec {server}<>"/dev/tcp/$1/$2"
+    printf '160301%04x01%06x%s' $((${#hello} / 2 + 4)) $((${#hello} / 2)) "$hello" | xxd -r -p >&"$server"
+    header=$(timeout "$closed_patience_s" dd bs=1 count=5 status=none <&"$server" | xxd -p)
+    timeout "$closed_patience_s" dd bs=1 count=$((16#${header:6})) status=none <&"$server" | xxd -p -c 256
+    exec {server}>&-
+}
+
 @test "root reads a secret on an ordinary node, and the same VM gets the host profile on a closed one" {
     grep -E 'the password is [0-9a-f]{12}' "$TCCP_DEV/demo.log"
     closed_proof_says_yes web
@@ -93,6 +107,10 @@ waited_for_time() {
     [ "$(closed_status n1 .volume_mounted)" = true ]
     [ "$(tccpctl status -o json | jq .development)" = false ]
     refute grep -a 'service-ended.*signal=' "$run/tc1.log"
+}
+
+@test "a closed member prefers the post-quantum key exchange" {
+    [[ $(tls_retry tc1 7440) == *0033000211ec* ]]
 }
 
 @test "a VM with a NIC and a vTPM runs there, and its proof says that it has the host profile" {

@@ -1,4 +1,4 @@
-#include "lib/transport/tls.h"
+#include "lib/transport/tls_internal.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/transport/credentials.h"
@@ -220,6 +220,18 @@ TEST(other_groups_and_ciphers_are_refused)
     assert_status(server_against(TLS1_3_VERSION, ALPN, "P-384", NULL), STATUS_UNTRUSTED);
     assert_status(server_against(TLS1_3_VERSION, ALPN, "P-256", "TLS_AES_128_CCM_SHA256"),
                   STATUS_UNTRUSTED);
+}
+
+TEST(the_hybrid_group_is_chosen_wherever_openssl_has_it)
+{
+    enum { HYBRID_GROUP = TLSEXT_nid_unknown | 0x11ec };
+    EVP_KEYMGMT *hybrid = EVP_KEYMGMT_fetch(NULL, "X25519MLKEM768", NULL);
+    struct pair pair = good_pair();
+
+    assert_int_equal(SSL_get_negotiated_group(pair.client->ssl),
+                     hybrid ? HYBRID_GROUP : NID_X25519);
+    EVP_KEYMGMT_free(hybrid);
+    pair_free(&pair);
 }
 
 TEST(a_changed_record_ends_the_connection)
