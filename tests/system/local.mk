@@ -111,10 +111,16 @@ tests/system/vtpm/vtpm_debian.log: TEST_LIMIT_S = 5400
 # The agent's VMs under a real launcher; the test plays the coordinator.
 check_PROGRAMS += tests/system/disks/test_agent_second_disks
 TESTS += tests/system/disks/test_agent_second_disks
-tests_system_disks_test_agent_second_disks_SOURCES = tests/system/disks/test_agent_second_disks.c \
-	tests/support/vm/agent_world.c tests/support/vm/agent_world.h
-tests_system_disks_test_agent_second_disks_LDADD = tests/support/libperimetertest.a tests/support/libnodeworld.a \
+AGENT_WORLD = tests/support/vm/agent_world.c tests/support/vm/agent_world.h \
+	tests/support/tpm/share_sender.c tests/support/tpm/share_sender.h
+LINK_AGENT_WORLD = tests/support/libperimetertest.a tests/support/libnodeworld.a tests/support/libswtpm.a \
 	$(LINK_VMS) $(LINK_TEST)
+tests_system_disks_test_agent_second_disks_SOURCES = tests/system/disks/test_agent_second_disks.c $(AGENT_WORLD)
+tests_system_disks_test_agent_second_disks_LDADD = $(LINK_AGENT_WORLD)
+check_PROGRAMS += tests/system/share/test_agent_share
+TESTS += tests/system/share/test_agent_share
+tests_system_share_test_agent_share_SOURCES = tests/system/share/test_agent_share.c $(AGENT_WORLD)
+tests_system_share_test_agent_share_LDADD = $(LINK_AGENT_WORLD)
 
 # A node's answers about health.
 check_LIBRARIES += tests/support/libhealthworld.a

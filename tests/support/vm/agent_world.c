@@ -5,9 +5,11 @@
 #include "lib/image/image_copy.h"
 #include "lib/image/luks_image.h"
 #include "lib/protocol/disk/second_disk_message.h"
+#include "lib/protocol/share/share_keys.h"
 #include "lib/protocol/vm/boot_data.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/transport/timer.h"
+#include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/storage/directory_driver.h"
 
 #include <fcntl.h>
@@ -16,8 +18,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { UID_FIRST = 722000, TICK_MS = 5, AGAIN_MS = 100, PATIENCE_MS = 180000 };
+enum { TICK_MS = 5, AGAIN_MS = 100, PATIENCE_MS = 180000 };
 enum { PATH_CONFIG, PATH_OVERLAYS, PATH_CACHE, PATH_DISKS };
+
+int agent_world_uid_first = 722000;
 
 static const char passphrase[VM_PASSPHRASE_SIZE + 1] =
     "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
@@ -57,12 +61,16 @@ static enum status take(void *argument, Tccp__NodeMessageKind kind, struct view 
 
     world->has_inventory |= kind == TCCP__NODE_MESSAGE_KIND__VM_INVENTORY;
     world->runs |= kind == TCCP__NODE_MESSAGE_KIND__LAUNCHED;
+    world->evidence_count += kind == TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE;
+    world->health_answer_count += kind == TCCP__NODE_MESSAGE_KIND__HEALTH_MEASUREMENT;
     if (kind == TCCP__NODE_MESSAGE_KIND__VM_REPORT && world->report_count < AGENT_REPORTS_MAX) {
         world->reports[world->report_count++] =
             tccp__vm_report__unpack(NULL, payload.size, payload.data);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__GUEST_STATUS) {
         tccp__guest_status__free_unpacked(world->status, NULL);
         world->status = tccp__guest_status__unpack(NULL, payload.size, payload.data);
+    } else if (kind == TCCP__NODE_MESSAGE_KIND__SHARE_ASK) {
+        assert_ok(share_ask_parse(payload, &world->asked));
     }
     return STATUS_OK;
 }
@@ -79,6 +87,7 @@ static void agent_start(struct agent_world *world)
 {
     const struct vms_config config = {
         .loop = &world->loop,
+        .host = world->host,
         .launcher_fd = fcntl(world->channel, F_DUPFD_CLOEXEC, 0),
         .port_fd = -1,
         .folder = world->paths[PATH_OVERLAYS],
@@ -122,13 +131,15 @@ static void launcher_start(struct agent_world *world)
     FILE *file = fopen(config, "we");
 
     assert_non_null(file);
-    node_listen(&world->node, &world->loop, UID_FIRST);
+    node_listen(&world->node, &world->loop, (unsigned)agent_world_uid_first);
+    (void)snprintf(program, sizeof program, "%d", GUEST_VERSION_LATEST);
+    assert_int_equal(setenv(AGENT_VERSION_ENVIRONMENT, program, 1), 0);
     perimeter_id_print(&world->perimeter->root.id, id);
     (void)fprintf(file,
                   "perimeter = \"%s\"\nagent = {\"%s/tests/support/tools/agent_stub\", \"%s\"}\n"
                   "agent-config = \"%s\"\nagent-user = \"root\"\nvm-uid-first = %d\n"
                   "memory-mib-max = 512\naccelerator = \"tcg\"\nlog-level = \"error\"\n",
-                  id, build, world->node.socket_path, config, UID_FIRST);
+                  id, build, world->node.socket_path, config, agent_world_uid_first);
     (void)fclose(file);
     (void)snprintf(program, sizeof program, "%s/nodeagent/launcher/tccp-launcher", build);
     world->node.launcher = fork();
@@ -172,27 +183,38 @@ static void demo_kernel_add(const struct agent_world *world, struct image_manife
     manifest->memory_size = 96 << 20;
 }
 
-static void request_make(struct agent_world *world, const char *user_data)
+void agent_world_sign_request(struct agent_world *world, const char *user_data, bool has_share)
 {
     const struct vm_fixture *vm = world->vm;
     const struct boot_data data = {.host_name = view_string("web"),
                                    .user_data = view_string(user_data)};
     OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
-    OWN(bytes) struct bytes boot_data = {0};
+    OWN(bytes) struct bytes boot_data = {0}, policy = {0};
+    struct launch_policy closed = vm->policy;
+    struct guest_secrets secrets = {.vm = vm->vm,
+                                    .nonce = VIEW_OF_ARRAY(vm->nonce),
+                                    .key = VIEW_OF_ARRAY(vm->key),
+                                    .image_key = view_string(passphrase),
+                                    .owner_count = 1,
+                                    .owners = {vm->cust_public}};
 
     assert_non_null(setup);
     *setup =
         (struct guest_setup){.allow = "tcp/22", .disk_size = AGENT_DISK_SIZE, .disk_lasts = true};
     assert_ok(boot_data_build(&data, &boot_data));
-    assert_ok(guest_setup_seal(setup,
-                               &(struct guest_secrets){.vm = vm->vm,
-                                                       .nonce = VIEW_OF_ARRAY(vm->nonce),
-                                                       .key = VIEW_OF_ARRAY(vm->key),
-                                                       .image_key = view_string(passphrase),
-                                                       .boot_data = bytes_view(&boot_data),
-                                                       .owner_count = 1,
-                                                       .owners = {vm->cust_public}},
-                               &vm->scope, &(struct guest_entropy){.envelopes = {{1}}}));
+    secrets.boot_data = bytes_view(&boot_data);
+    assert_ok(
+        guest_setup_seal(setup, &secrets, &vm->scope, &(struct guest_entropy){.envelopes = {{1}}}));
+    if (has_share) {
+        closed.health.host_traits = 1U << TRAIT_HOST_PROFILE;
+        assert_ok(launch_policy_build(&closed, &policy));
+        assert_ok(share_seal(
+            setup, &secrets,
+            &(struct share_offer){vm->scope.perimeter_id, vm->peer_public, bytes_view(&policy)},
+            vm_entropy));
+    }
+    secret_free(&world->part);
+    assert_ok(share_ticket_key(setup, secrets.key, &vm->vm, &world->part));
     bytes_free(&world->request);
     assert_ok(launch_request_make(
         &(struct launch_request_content){"web", bytes_view(&vm->manifest_bytes),
@@ -220,7 +242,37 @@ void agent_world_choose_vm(struct agent_world *world, enum board_type board, con
     vm->image = image_manifest_digest(bytes_view(&vm->manifest_bytes));
     vm->vm = vm_id_make(&vm->scope.perimeter_id, public_key_spki(vm->cust_public),
                         VIEW_OF_ARRAY(vm->nonce), &vm->image);
-    request_make(world, user_data ? user_data : "");
+    agent_world_sign_request(world, user_data ? user_data : "", false);
+}
+
+void agent_world_require_share(struct agent_world *world)
+{
+    char error[HOST_ERROR_SIZE];
+
+    swtpm_new(world->folder, "tpm", "p256", &world->swtpm);
+    assert_ok(host_open(&(struct host_config){.loop = &world->loop, .tcti = world->swtpm.tcti},
+                        &world->host, error));
+    assert_ok(share_derive(VIEW_OF_ARRAY(world->vm->key), &world->vm->vm, &world->share));
+    world->format = GUEST_VERSION_LATEST;
+    agent_world_sign_request(world, "", true);
+    agent_world_restart_agent(world);
+}
+
+void agent_world_release(struct agent_world *world, struct view share)
+{
+    const struct vm_fixture *vm = world->vm;
+    const struct share_vms vms = {1, {vm->vm}};
+    const uint8_t nonce = (uint8_t)world->evidence_count;
+    OWN(bytes) struct bytes challenge = share_sender_challenge(nonce, &vms);
+    OWN(bytes)
+    struct bytes release = share_sender_release(
+        nonce, &vms, share, world->host, &vm->scope.perimeter_id, VIEW_OF_ARRAY(vm->tk_point));
+
+    assert_true(
+        vms_message(world->vms, TCCP__NODE_MESSAGE_KIND__SHARE_CHALLENGE, bytes_view(&challenge)));
+    WAIT(world, world->evidence_count > nonce, (void)0)
+    assert_true(
+        vms_message(world->vms, TCCP__NODE_MESSAGE_KIND__SHARE_RELEASE, bytes_view(&release)));
 }
 
 int agent_world_open(void **state)
@@ -266,6 +318,12 @@ int agent_world_close(void **state)
     WAIT(world, !process_child_named(world->node.launcher, "qemu"),
          agent_world_command(world, destroy))
     vms_close(world->vms);
+    if (world->host) {
+        host_close(world->host);
+        swtpm_free(&world->swtpm);
+    }
+    secret_free(&world->share);
+    secret_free(&world->part);
     (void)close(world->channel);
     node_close(&world->node);
     (void)uv_run(&world->loop, UV_RUN_DEFAULT);
@@ -322,6 +380,7 @@ void agent_world_order(struct agent_world *world, enum order_purpose purpose)
     const struct signer tc_sign = signer_of_key(world->perimeter->tc_sign);
     const struct guest_order guest = {.request = bytes_view(&world->request),
                                       .allow = "tcp/22",
+                                      .version = world->format,
                                       .disk = &world->first,
                                       .second_disks = world->seconds};
     struct order_content content = {
@@ -333,11 +392,11 @@ void agent_world_order(struct agent_world *world, enum order_purpose purpose)
                    .image = vm->image,
                    .purpose = purpose},
         .nonce = VIEW_OF_ARRAY(vm->nonce),
-        .key = VIEW_OF_ARRAY(vm->key),
+        .key = world->false_key.size > 0 ? world->false_key : secret_view(&world->part),
         .policy = bytes_view(&vm->policy_bytes),
         .image_manifest = bytes_view(&vm->manifest_bytes),
         .image_location = world->folder,
-        .guest = &guest,
+        .guest = world->hides_request ? NULL : &guest,
     };
     OWN(bytes) struct bytes bytes = {0};
 
@@ -421,10 +480,14 @@ const Tccp__VmReport *agent_world_expect(struct agent_world *world, Tccp__VmEven
 
 void agent_world_start(struct agent_world *world)
 {
-    const Tccp__VmReport *opened;
-
     agent_world_order(world, ORDER_LAUNCH);
-    opened = agent_world_expect(world, TCCP__VM_EVENT__VM_EVENT_DISK_OPENED);
+    agent_world_finish_start(world);
+}
+
+void agent_world_finish_start(struct agent_world *world)
+{
+    const Tccp__VmReport *opened = agent_world_expect(world, TCCP__VM_EVENT__VM_EVENT_DISK_OPENED);
+
     state_commit(&world->first.state, opened->disk, world->generation);
     assert_int_equal(opened->n_second_disks, world->seconds.count);
     for (unsigned i = 0; i < world->seconds.count; i++) {

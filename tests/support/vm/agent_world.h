@@ -7,6 +7,8 @@
 #define TCCP_TESTS_SUPPORT_AGENT_WORLD_H
 
 #include "tests/support/cluster/perimeter.h"
+#include "tests/support/tpm/share_sender.h"
+#include "tests/support/tpm/swtpm.h"
 #include "tests/support/vm/node_world.h"
 #include "tests/support/vm/vm.h"
 
@@ -25,10 +27,19 @@ struct agent_world {
     int channel; /* to the launcher, which would wait before it starts an agent again */
     struct vms *vms;
 
+    /* Only after agent_world_require_share(). */
+    struct swtpm swtpm;
+    struct host *host;
+    struct secret share, part;
+
     /* What the coordinator remembers. */
     uint64_t registration, generation, start_generation;
     struct disk_order first;
     struct second_disk_orders seconds;
+    unsigned format;
+    /* Its lies. */
+    bool hides_request;
+    struct view false_key;
 
     /* What came; reports until they are taken. */
     Tccp__VmReport *reports[AGENT_REPORTS_MAX];
@@ -36,13 +47,24 @@ struct agent_world {
     Tccp__VmReport *taken;
     Tccp__GuestStatus *status; /* the last */
     bool has_inventory, runs;
+    struct share_vms asked; /* the last */
+    unsigned evidence_count, health_answer_count;
 };
+
+/* Two programs that may run at once need different users for their VMs. */
+extern int agent_world_uid_first;
 
 /* For TESTS_HAVE(). The VM is of an i440fx board and boots from its disk. */
 int agent_world_open(void **state);
 int agent_world_close(void **state);
 /* Another VM in its place, before any order. With user data it boots the demo guest's kernel. */
 void agent_world_choose_vm(struct agent_world *world, enum board_type board, const char *user_data);
+/* Replaces the VM's request. A share gets the policy of `vm`, on closed hosts. */
+void agent_world_sign_request(struct agent_world *world, const char *user_data, bool has_share);
+/* Gives the VM a key share and the node a TPM, before any order. */
+void agent_world_require_share(struct agent_world *world);
+/* Challenges the node, waits for its evidence, and sends this share. */
+void agent_world_release(struct agent_world *world, struct view share);
 
 /* A new disk behind those in `seconds`, with an owner's box; its opening is not committed. */
 struct second_disk_order *agent_world_attach(struct agent_world *world, const char *name);
@@ -60,6 +82,8 @@ void agent_world_grant(struct agent_world *world);
 
 /* From the order until it runs. */
 void agent_world_start(struct agent_world *world);
+/* The same, after the order. */
+void agent_world_finish_start(struct agent_world *world);
 /* Waits for its end, and remembers the closed states. The report is as agent_world_expect()'s. */
 const Tccp__VmReport *agent_world_ended(struct agent_world *world);
 /* The same, of an end that is asked for. */

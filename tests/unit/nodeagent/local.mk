@@ -187,3 +187,9 @@ check_PROGRAMS += tests/unit/nodeagent/test_software_list
 TESTS += tests/unit/nodeagent/test_software_list
 tests_unit_nodeagent_test_software_list_SOURCES = %D%/test_software_list.c nodeagent/software_list.c
 tests_unit_nodeagent_test_software_list_LDADD = lib/policy/libpolicy.a $(LINK_LAUNCHER_PROGRAM) $(LINK_TEST)
+
+check_PROGRAMS += tests/unit/nodeagent/share/test_shares
+TESTS += tests/unit/nodeagent/share/test_shares
+tests_unit_nodeagent_share_test_shares_SOURCES = %D%/share/test_shares.c \
+	tests/support/tpm/share_sender.c tests/support/tpm/share_sender.h
+tests_unit_nodeagent_share_test_shares_LDADD = nodeagent/libvms.a $(LINK_COORDINATOR)
