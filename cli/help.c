@@ -270,6 +270,23 @@ static void man_command(const struct cli_command *command, FILE *file)
     own_options_print(command, (struct option_style){NULL, man_heading, man_option}, file);
 }
 
+static void man_files_print(FILE *file)
+{
+    (void)fprintf(
+        file,
+        ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
+        "addr (a list), perimeter, succession-pin, identity, passphrase-command, format, "
+        "needs-share, share-key, needs-host-profile and needs-strict. With the last two, launches "
+        "and proofs require the host profile or strict mode unless you pass "
+        "\\-\\-allow\\-ordinary\\-hosts. With needs-share, new VMs get a key share unless you pass "
+        "\\-\\-no\\-share; share-key names the file with its service's public key.\n.TP\n.I "
+        "~/.local/state/tccp/\nThe newest succession, epoch, manifest version and audit log head "
+        "that tccpctl has seen of each perimeter. It refuses anything older. It also "
+        "records which perimeters have had closed members. Its directory keys/ has the "
+        "ledgers of key holders whose keys are in hardware tokens, and names/ has the names for "
+        "completion.\n");
+}
+
 void help_man(FILE *file)
 {
     static const char *const exits[][2] = {
@@ -339,19 +356,7 @@ void help_man(FILE *file)
         roff_print(variables[i][1], file);
         (void)fprintf(file, "\n");
     }
-    (void)fprintf(
-        file,
-        ".SH FILES\n.TP\n.I ~/.config/tccp/config\nThe default settings. The keys are "
-        "addr (a list), perimeter, succession-pin, identity, passphrase-command, format, "
-        "needs-share, share-key, needs-host-profile and needs-strict. With the last two, launches "
-        "and proofs require the host profile or strict mode unless you pass "
-        "\\-\\-allow\\-ordinary\\-hosts. With needs-share, new VMs get a key share unless you pass "
-        "\\-\\-no\\-share; share-key names the file with its service's public key.\n.TP\n.I "
-        "~/.local/state/tccp/\nThe newest succession, epoch, manifest version and audit log head "
-        "that tccpctl has seen of each perimeter. It refuses anything older. It also "
-        "records which perimeters have had closed members. Its directory keys/ has the "
-        "ledgers of key holders whose keys are in hardware tokens, and names/ has the names for "
-        "completion.\n");
+    man_files_print(file);
     (void)fprintf(file, ".SH EXIT STATUS\n");
     for (size_t i = 0; i < ARRAY_SIZE(exits); i++) {
         (void)fprintf(file, ".TP\n.B %s\n%s\n", exits[i][0], exits[i][1]);

@@ -98,6 +98,8 @@ static const struct column summary_columns[] = {
     {"BACKED UP", "backed_up_at", 0},
     {"BACKUP PROBLEM", "backup_problem", 0},
     {"SHARE SERVICE", "share_text", 0},
+    {"SHARE DENIED", "share_denial", 0},
+    {"BECAUSE", "share_denial_detail", 0},
     {"OPTIONS", "options", 0},
     {"LABELS", "labels", 0},
     {"NODE", "node", 0},

@@ -27,11 +27,14 @@ enum exit_code share_turn_take(struct share_turn *turn, struct client_session *s
         return EXIT_DONE;
     }
     if (!may_answer(session, vm)) {
-        if (!turn->was_announced) {
-            client_note(client, "%s waits for its customer's key-share service, which is %s",
-                        vm->name, vm->share_service_connected ? "connected" : "NOT connected");
+        const struct phrase news =
+            phrase_of("only the customer's side can let %s continue: %s%s%s", vm->name, vm->detail,
+                      *vm->share_denial ? ": " : "", vm->share_denial);
+
+        if (strcmp(news.text, turn->announced.text) != 0) {
+            client_note(client, "%s", news.text);
         }
-        turn->was_announced = true;
+        turn->announced = news;
         return EXIT_DONE;
     }
     CLIENT_TRY(vm_subject_of(client, "answer for the VM", vm, &subject));

@@ -12,7 +12,7 @@
 /* It starts as zeroes, and serves one VM. */
 struct share_turn {
     struct share_answerer *answerer;
-    bool was_announced;
+    struct phrase announced; /* to a caller who cannot answer */
     unsigned released_count;
     struct refusal denial; /* this program's last one, unless it has released the share since */
 };

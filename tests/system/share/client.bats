@@ -74,8 +74,14 @@ page_has() {
 @test "a migration and a console answer too, and an operator is told who is awaited" {
     customer vm migrate vault
     guest_runs vault n2
-    agent_restart n2
-    eventually 30 n2 tc1 -- waits_for_share vault
+    process_start operator env "HOME=$perimeter" "$programs/cli/tccpctl" vm migrate vault --wait --addr "$(perimeter_addresses | sed -n 2p)" \
+        --perimeter "$(<id)" --identity operator.key
+    eventually 30 operator tc1 -- grep -q "only the customer's side" "$run/operator.log"
+    customer vm share answer vault
+    guest_runs vault n1
+    process_end operator
+    agent_restart n1
+    eventually 30 n1 tc1 -- waits_for_share vault
     perimeter_ctl vm get vault | grep -F 'vm share answer'
     customer vm log vault
     run -1 waits_for_share vault
@@ -182,7 +188,7 @@ page_has() {
 
 @test "an image from a disk file is sealed apart for VMs with a share" {
     is_long
-    customer vm launch fresh.raw --name own --share --memory 32M --no-wait
+    customer vm launch fresh.raw --name own --share-key <(share_tool key) --memory 32M --no-wait
     run -64 customer vm launch fresh.raw --name other --memory 32M
     [[ $output == *"was sealed for a VM with a key share before"* ]]
     remove own
