@@ -58,9 +58,11 @@ bool restarts_note_end(const struct registry *registry, struct vm *vm, enum stop
         vm->failure_count = vm->policy.may_restart ? 1 : 0;
         return false;
     }
-    /* Whoever has asked for this start sees it fail, and nothing shows that the VM can run. */
+    /* Whoever has asked for this start sees it fail, and nothing shows that the VM can run. But a
+     * start may wait for its key share for days, and must outlast its node's restarts meanwhile. */
     if (vm->failure_count == 0) {
-        return false;
+        vm->failure_count = cause == STOP_LOST && vm_has_share(vm) && vm->policy.may_restart;
+        return vm->failure_count > 0;
     }
     vm->failure_count += vm->failure_count < UINT32_MAX;
     return cause == STOP_LOST ||

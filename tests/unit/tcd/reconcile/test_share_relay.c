@@ -604,6 +604,23 @@ TEST(the_key_is_not_released_again_while_the_node_waits)
     assert_true(world.reissue_count > 0);
 }
 
+TEST(a_start_that_is_lost_with_its_node_is_repeated_only_with_a_share_and_may_restart)
+{
+    for (unsigned i = 0; i < 8; i++) {
+        const bool has_share = i & 1, may_restart = i & 2, is_lost = i & 4;
+        struct command command =
+            launch_command(FIRST_OTHER + i, 1, FIXTURE_ALICE, has_share ? HER_SERVICE : 0);
+
+        command.launch_authorized.policy.may_restart = may_restart;
+        fixture_must(&world.core, command);
+        command = fixture_vm_command(&world.core, COMMAND_VM_STOPPED, FIRST_OTHER + i);
+        command.vm.cause = is_lost ? STOP_LOST : STOP_FAILED;
+        fixture_must(&world.core, command);
+        assert_int_equal(pending_is_to_restart(world.core.registry, vm(FIRST_OTHER + i)),
+                         has_share && may_restart && is_lost);
+    }
+}
+
 static void migration_begin(void)
 {
     fixture_must(&world.core, fixture_migration(&world.core, HIS, 1));
