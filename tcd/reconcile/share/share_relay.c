@@ -68,6 +68,7 @@ static void round_end(struct node_queue *queue, struct round *round, enum status
     }
     round_answer(round, status, (struct view){0});
     bytes_free(&round->message);
+    ASSERT(TAILQ_FIRST(&queue->rounds) != round); /* The static analyzer cannot see that. */
     free(round);
 }
 
@@ -171,29 +172,15 @@ static void queue_run(struct share_relay *relay, struct node_queue *queue)
 
 /* --- from callers --- */
 
-static enum status round_begin(struct share_relay *relay, struct node_queue *queue,
-                               const struct digest *customer, struct view challenge,
-                               struct round **ret_round, struct refusal *ret_refusal)
+static unsigned rounds_of(const struct node_queue *queue, const struct digest *customer)
 {
-    OWN(bytes) struct bytes message = {0};
-    struct round *round;
     unsigned count = 0;
 
-    for (round = TAILQ_FIRST(&queue->rounds); round; round = TAILQ_NEXT(round, link)) {
+    for (const struct round *round = TAILQ_FIRST(&queue->rounds); round;
+         round = TAILQ_NEXT(round, link)) {
         count += digest_equal(&round->customer, customer);
     }
-    if (count >= SHARE_ROUNDS_OF_CUSTOMER_MAX) {
-        return refuse(ret_refusal, REFUSAL_RATE, "this node has %u of the customer's challenges",
-                      count);
-    }
-    TRY(bytes_copy(challenge, &message));
-    round = malloc(sizeof *round);
-    ASSERT(round);
-    *round = (struct round){
-        .customer = *customer, .message = TAKE(message), .since_ms = relay->context->clock_ms()};
-    TAILQ_INSERT_TAIL(&queue->rounds, round, link);
-    *ret_round = round;
-    return STATUS_OK;
+    return count;
 }
 
 static struct node_queue *queue_get(struct share_relay *relay, uint64_t registration)
@@ -241,9 +228,22 @@ enum status share_relay_challenge(struct share_relay *relay, const struct share_
     queue = queue_get(relay, registration);
     round = round_find(queue, caller, challenge.nonce);
     if (!round) {
-        TRY(round_begin(relay, queue, &customer, message, &round, ret_refusal));
-        round->caller = *caller;
+        struct bytes copy = {0};
+
+        if (rounds_of(queue, &customer) >= SHARE_ROUNDS_OF_CUSTOMER_MAX) {
+            return refuse(ret_refusal, REFUSAL_RATE,
+                          "that node has %d of the customer's challenges",
+                          SHARE_ROUNDS_OF_CUSTOMER_MAX);
+        }
+        TRY(bytes_copy(message, &copy));
+        round = malloc(sizeof *round);
+        ASSERT(round);
+        *round = (struct round){.caller = *caller,
+                                .customer = customer,
+                                .message = copy,
+                                .since_ms = relay->context->clock_ms()};
         memcpy(round->nonce, challenge.nonce, sizeof round->nonce);
+        TAILQ_INSERT_TAIL(&queue->rounds, round, link);
     }
     round_answer(round, STATUS_OK, (struct view){0});
     round->done = done;
