@@ -3,6 +3,7 @@
 #include "lib/base/descriptor.h"
 #include "lib/base/message.h"
 #include "lib/client/backup/backup_disk.h"
+#include "lib/client/backup/backup_spec.h"
 #include "lib/client/base/background.h"
 #include "lib/client/image/image_protection.h"
 #include "lib/disk/store_part.h"
@@ -19,45 +20,12 @@ void backup_chain_free(struct backup_chain *chain)
     }
 }
 
-static enum status spec_read(const struct owned_vm *vm, const Tccp__VmBackupManifest *manifest,
-                             struct vm_spec *ret_spec, struct refusal *ret_refusal)
-{
-    Tccp__LastingDisk disks[SECOND_DISK_COUNT_MAX], *pointers[SECOND_DISK_COUNT_MAX];
-    struct vm_settings settings = {.network_count = (unsigned)manifest->n_networks};
-    Tccp__VmStatus status = TCCP__VM_STATUS__INIT;
-
-    (void)snprintf(settings.name, sizeof settings.name, "%s", manifest->name);
-    for (size_t i = 0; i < manifest->n_networks; i++) {
-        (void)snprintf(settings.networks[i], sizeof settings.networks[i], "%s",
-                       manifest->networks[i]);
-    }
-    TRY(launch_policy_parse(protobuf_view(manifest->policy), &settings.policy, ret_refusal));
-    for (size_t i = 1; i < manifest->n_disks; i++) {
-        disks[i - 1] =
-            (Tccp__LastingDisk){.name = manifest->disks[i]->name, .size = manifest->disks[i]->size};
-        pointers[status.n_second_disks++] = &disks[i - 1];
-    }
-    status.second_disks = pointers;
-    status.allow = manifest->allow;
-    status.vtpm = manifest->vtpm;
-    status.vcpu_count = manifest->vcpu_count;
-    status.memory_size = manifest->memory_size;
-    status.disk_size = manifest->disks[0]->size;
-    TRY(vm_spec_of_status(&vm->request, &settings, &status, ret_spec, ret_refusal));
-    (void)message_read_optional_digest(manifest->kernel_profile, &ret_spec->kernel_profile);
-    if (manifest->extras.len > 0) {
-        TRY(vm_spec_extras_parse(protobuf_view(manifest->extras), ret_spec));
-        vm_spec_set_owners(ret_spec, &vm->owners.table, &vm->owners);
-    }
-    return STATUS_OK;
-}
-
 /* The destination chooses the names of its directories, and could pass one VM off as another. */
-static bool is_meant(const struct backup_catalog *catalog, const Tccp__VmBackupManifest *manifest)
+static bool is_meant(const struct backup_catalog *catalog, const char *name)
 {
     const struct owned_vm *vm = &catalog->vm;
     const char *word = catalog->query->word;
-    const char *const names[] = {manifest->name, vm->request.name, catalog->newest_name.text};
+    const char *const names[] = {name, vm->request.name, catalog->newest_name.text};
     bool is_named = vm->status != NULL;
 
     for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -66,36 +34,75 @@ static bool is_meant(const struct backup_catalog *catalog, const Tccp__VmBackupM
     return is_named;
 }
 
+/* SHARE-7: the seed can forge a backup from before a VM had a share, and with it all its settings.
+ */
+static enum exit_code predecessor_accept(struct backup_chain *chain, bool is_named)
+{
+    const struct backup_catalog *catalog = chain->catalog;
+    const struct backup_lineage *lineage = &catalog->directories.lineage;
+    const struct guest_setup *present = catalog->vm.request.guest;
+
+    client_alert(catalog->client, "backup-before-rekey",
+                 "this backup is from before `vm rekey`, so a former administrator who can write "
+                 "to its directory could have replaced it");
+    if ((!guest_setup_has_share(present) && !chain->spec.has_share) ||
+        backup_lineage_has_shares_since(
+            lineage, backup_lineage_find(lineage, catalog->directories.path.text))) {
+        return EXIT_DONE;
+    }
+    client_alert(catalog->client, "backup-without-share",
+                 "the VM has not had a key share ever since this backup, so whoever has the "
+                 "perimeter's seed could have replaced it");
+    if (!guest_setup_has_share(present)) {
+        return EXIT_DONE;
+    }
+    if (!is_named) {
+        return client_fail(catalog->client, EXIT_UNTRUSTED,
+                           phrase_of("make one with `tccpctl vm backup create`, or name the backup "
+                                     "%s to use it anyway",
+                                     backup_name_of(chain->manifests[0]->time_s).text)
+                               .text,
+                           "%s has no backup under its key share", catalog->query->word);
+    }
+    vm_spec_set_share(&chain->spec, bytes_view(&present->share.service));
+    vm_spec_set_owners(&chain->spec, &catalog->vm.owners.table, &catalog->vm.owners);
+    return client_check(catalog->client, "read the VM's policy",
+                        launch_policy_parse(bytes_view(&present->share.policy),
+                                            &chain->spec.settings.policy, NULL));
+}
+
 enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s,
                                  struct backup_chain *chain)
 {
     const struct client_context *client = catalog->client;
-    struct refusal refusal;
+    uint64_t base_s;
 
     chain->catalog = catalog;
     CLIENT_TRY(backup_catalog_select(catalog, time_s, &chain->manifests[chain->count++]));
-    while ((time_s = chain->manifests[chain->count - 1]->base_s) != 0) {
+    while ((base_s = chain->manifests[chain->count - 1]->base_s) != 0) {
         if (chain->count == ARRAY_SIZE(chain->manifests)) {
             return client_fail_status(client, "follow the backup's chain", STATUS_TOO_LARGE);
         }
-        CLIENT_TRY(backup_catalog_load(catalog, time_s, &chain->manifests[chain->count++]));
+        CLIENT_TRY(backup_catalog_load(catalog, base_s, &chain->manifests[chain->count++]));
     }
-    if (catalog->maker != &catalog->vm) {
-        client_alert(client, "backup-before-rekey",
-                     "this backup is from before `vm rekey`, so a former administrator who can "
-                     "write to its directory could have replaced it");
+    /* The catalog keeps only the last manifest's owners, and the next steps need the newest. */
+    if (chain->count > 1 && guest_setup_has_share(catalog->maker->request.guest)) {
+        OWN(message) Tccp__VmBackupManifest *again = NULL;
+
+        CLIENT_TRY(backup_catalog_load(catalog, chain->manifests[0]->time_s, &again));
     }
-    if (!is_meant(catalog, chain->manifests[0])) {
+    CLIENT_TRY(backup_catalog_unlock(catalog));
+    CLIENT_TRY(backup_spec_read(client, catalog->maker, &catalog->keys, chain->manifests[0],
+                                &chain->spec));
+    if (!is_meant(catalog, chain->spec.settings.name)) {
         return client_fail(
             client, EXIT_UNTRUSTED, "if you mean that VM, name it by its id",
             "%s holds the backups of %s, and not of %s",
             backup_location_show(&catalog->directories.location, catalog->directories.path.text)
                 .text,
-            chain->manifests[0]->name, catalog->query->word);
+            chain->spec.settings.name, catalog->query->word);
     }
-    return client_check_either(
-        client, "read the VM's settings",
-        spec_read(catalog->maker, chain->manifests[0], &chain->spec, &refusal), &refusal);
+    return catalog->maker == &catalog->vm ? EXIT_DONE : predecessor_accept(chain, time_s != 0);
 }
 
 /* --- the image --- */
@@ -352,7 +359,8 @@ static enum exit_code disk_unpack(const struct backup_chain *chain, const struct
 static enum exit_code source_open(const struct backup_catalog *catalog,
                                   const Tccp__VmBackupDisk *disk, struct backup_sources *sources)
 {
-    struct disk_keys keys = {.key_box = protobuf_view(disk->key_box),
+    struct disk_keys keys = {.vm = catalog->maker->id,
+                             .key_box = protobuf_view(disk->key_box),
                              .origin = protobuf_view(disk->origin)};
     enum status status;
 
@@ -406,7 +414,7 @@ static enum exit_code work_begin(const struct backup_chain *chain, const char *w
     CLIENT_TRY(image_work_begin(chain->catalog->client, what, out, work));
     image_key_protect(&work->key, image_protection_of_spec(&chain->spec));
     client_note(chain->catalog->client, "reading the backup %s of %s ...",
-                backup_name_of(chain->manifests[0]->time_s).text, chain->manifests[0]->name);
+                backup_name_of(chain->manifests[0]->time_s).text, chain->spec.settings.name);
     return boot_files_keep(chain->catalog, work);
 }
 

@@ -118,6 +118,7 @@ static bool may_get_login(const struct disk *disk, const struct node *node)
     const bool has_key = !vm_has_ended(vm) && vm->owner.registration == node->registration.id;
 
     return disk_is_in_reach(disk, node) &&
+           (!vm_has_share(vm) || node_has(node, CAPABILITY_KEY_SHARES)) &&
            (has_key || placement_allows(node, &vm->policy) == REFUSAL_NONE);
 }
 

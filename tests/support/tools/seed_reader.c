@@ -13,8 +13,8 @@
  *     image             the image's disk; PATH is then the image's directory
  *     forgery           a manifest with other settings in place of the scheduled backup's at PATH
  *
- * PATH is how the names of a disk's files begin: DISK-ID/0 on a node, DISK-ID.export/NUMBER in an
- * export, or TIME/DISK in a full scheduled backup.
+ * PATH is an export's file in the image store, or how the names of a disk's files begin: DISK-ID/0
+ * on a node, or TIME/DISK in a full scheduled backup.
  *
  * The plaintext goes to the standard output. The exit status is 3 if no key opens the files, and 1
  * if anything else fails.
@@ -240,9 +240,6 @@ static bool parts_unpack(const char *prefix)
         if (part.size == 0) {
             return index > 0;
         }
-        for (unsigned i = 0; index == 0 && i < STORE_FILE_COUNT; i++) {
-            files[i] = memfd_create("disk", MFD_CLOEXEC);
-        }
         /* A part's name is the last two components of its path. */
         name = strrchr(path, '/');
         require(name, "name a part without its directory");
@@ -256,8 +253,17 @@ static bool parts_unpack(const char *prefix)
 
 static void files_open(const char *prefix)
 {
+    const struct view archive = file_map(prefix);
     char path[PATH_MAX];
 
+    for (unsigned i = 0; i < STORE_FILE_COUNT; i++) {
+        files[i] = memfd_create("disk", MFD_CLOEXEC);
+    }
+    if (archive.size > 0) {
+        must(store_archive_parse(&(struct store_unpacker){.write = file_write}, archive),
+             "unpack the export");
+        return;
+    }
     if (parts_unpack(prefix)) {
         return;
     }

@@ -1,6 +1,6 @@
 # The guests of small_guest.bash. The linker sets "behavior" to one of the global labels.
         .code16
-        .globl  idle, busy, counter, writer, filler, sender, booter, spiller
+        .globl  idle, busy, counter, writer, filler, sender, booter
         .set    pit_channel_0, 0x40
         .set    pit_channel_1, 0x41
         .set    pit_command, 0x43
@@ -33,14 +33,6 @@ carry:  cmpb    $'9', (%bx)
         jmp     carry
 raise:  incb    (%bx)
         ret
-
-# It writes its text to its first data disk, and then becomes a writer.
-spiller:
-        mov     $0x4300, %ax
-        mov     $0x81, %dl
-        mov     $packet, %si
-        int     $0x13
-        jmp     writer
 
 # It uses most of its 96 MiB, so that a migration takes a while, and then becomes a writer. QEMU sends the whole of a
 # page unless all its bytes are zero.
