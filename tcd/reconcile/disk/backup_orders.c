@@ -141,7 +141,8 @@ static enum status origin_add(struct order_draft *draft, const struct disk *disk
     return STATUS_OK;
 }
 
-/* With a share, only the node can open the origins, and it reports them with the archives. */
+/* With a share, only the node can open the origins, and it reports them with the archives. The
+ * last step then only looks for them, so their location does not matter. */
 static enum status blobs_describe(const struct backup_step *step, struct order_draft *draft)
 {
     const struct attempt_disks disks = vm_backups_disks(draft->vm);
@@ -154,7 +155,8 @@ static enum status blobs_describe(const struct backup_step *step, struct order_d
     blob_add(draft, profile_of(draft), 0, location);
     for (unsigned i = 0; i < disks.count; i++) {
         if (draft->has_share && disks.at[i].disk->origin.size > 0) {
-            blob_add(draft, &step->archives[i].origin.digest, step->archives[i].origin.size, "");
+            blob_add(draft, &step->archives[i].origin.digest, step->archives[i].origin.size,
+                     location);
         } else if (disks.at[i].disk->origin.size > 0) {
             TRY(origin_add(draft, disks.at[i].disk, &draft->origins[i]));
         }
