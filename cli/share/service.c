@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <time.h>
 
 enum {
@@ -126,7 +127,7 @@ static void trouble_report(struct service *service)
 {
     const struct client_failure *failure = &service->failure;
 
-    if (!is_stopping && service->trouble != failure->code) {
+    if (!is_stopping && strcmp(service->trouble ?: "", failure->code) != 0) {
         client_warn(&service->working, failure->code, "%s; it keeps trying%s%s", failure->text,
                     *failure->hint ? "; " : "", failure->hint);
     }

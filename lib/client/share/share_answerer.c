@@ -10,6 +10,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+/* Owners see only the code and the detail of a denial. */
+#define APPROVAL_ADVICE "run `tccp-share approve`"
+
 enum {
     QUOTE_TRY_COUNT_MAX = 3, /* The leader holds each for four seconds. */
     DENIAL_MEMORY_COUNT = 1024,
@@ -65,10 +68,13 @@ static void exchange_free(struct exchange *exchange)
 }
 DEFINE_OWN_POINTER(exchange, exchange_free)
 
-/* Makes sure that no failure of a check goes without a denial. */
+/* Leaves a denial exactly if the check has failed. A check that succeeds may leave the objection of
+ * one reference set behind. */
 static bool passes(enum status status, struct refusal *denial)
 {
-    if (status != STATUS_OK && denial->code == REFUSAL_NONE) {
+    if (status == STATUS_OK) {
+        denial->code = REFUSAL_NONE;
+    } else if (status != STATUS_REFUSED || denial->code == REFUSAL_NONE) {
         *denial = refusal_make(REFUSAL_MALFORMED, "%s", status_text(status));
     }
     return status == STATUS_OK;
@@ -190,7 +196,8 @@ static enum status rounds_begin(struct exchange *exchange, struct refusal *ret_r
     entropy_fill(config.nonce, sizeof config.nonce);
     if (share_manifests_await_approval(&exchange->manifests)) {
         if (!exchange->manifests.approved) {
-            return refuse(ret_refusal, REFUSAL_NOT_APPROVED, "no manifest is approved yet");
+            return refuse(ret_refusal, REFUSAL_NOT_APPROVED,
+                          "none is approved yet: " APPROVAL_ADVICE);
         }
         TRY(share_round_new(&config, &exchange->veto, ret_refusal));
         exchange->approved.manifest = exchange->manifests.approved;
@@ -219,11 +226,11 @@ static void denial_explain(const struct exchange *exchange, struct refusal *deni
 
     if (manifests->approved && share_manifests_await_approval(manifests) &&
         denial->code != REFUSAL_NOT_READY) {
-        *denial =
-            refusal_make(REFUSAL_NOT_APPROVED,
-                         "manifest %" PRIu64 " is in force, and %" PRIu64 " is approved; %s: %s",
-                         manifests->in_force->manifest->version, manifests->approved->version,
-                         refusal_name(denial->code), denial->detail);
+        *denial = refusal_make(REFUSAL_NOT_APPROVED,
+                               "manifest %" PRIu64 " is in force, and %" PRIu64
+                               " is approved: " APPROVAL_ADVICE "; %s: %s",
+                               manifests->in_force->manifest->version, manifests->approved->version,
+                               refusal_name(denial->code), denial->detail);
     }
 }
 
@@ -335,11 +342,8 @@ static void decision_note(const struct client_context *client, const struct shar
         hex_digest(&entry->claim->vm).text, node ? node->name : "an unknown node");
 
     if (client->verbose && entry->denial) {
-        const char *hint = refusal_hint(entry->denial->code);
-
-        client_note(client, "denied %s: %s (%s)%s%s", what.text,
-                    refusal_sentence(entry->denial->code), entry->denial->detail, *hint ? "; " : "",
-                    hint);
+        client_note(client, "denied %s: %s (%s)", what.text, refusal_sentence(entry->denial->code),
+                    entry->denial->detail);
     } else if (client->verbose) {
         client_note(client, "released %s", what.text);
     }
@@ -462,7 +466,10 @@ static enum exit_code node_answer(struct share_answerer *answerer, struct client
         result = release_make(exchange, &release);
     }
     if (result != EXIT_DONE) {
-        deny_the_rest(exchange, &(struct refusal){.code = REFUSAL_NOT_LOGGED});
+        const struct refusal denial =
+            refusal_make(REFUSAL_NOT_LOGGED, "the program that answers says why");
+
+        deny_the_rest(exchange, &denial);
     }
     decisions_record(exchange, release.size > 0, outcome);
     CLIENT_TRY(answer_send(exchange, bytes_view(&release)));
