@@ -341,6 +341,7 @@ TESTS += %D%/recovery/forgotten_disks.bats
 # VMs with a key share.
 TESTS += %D%/share/story.bats
 TESTS += %D%/share/client.bats
+TESTS += %D%/share/waiting.bats
 TESTS += %D%/share/backups.bats %D%/share/seed.bats
 check_PROGRAMS += tests/support/tools/seed_reader
 tests_support_tools_seed_reader_LDADD = lib/disk/libdisk.a lib/image/libimage.a $(LINK_TCD)
