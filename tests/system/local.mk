@@ -118,7 +118,7 @@ LINK_AGENT_WORLD = tests/support/libperimetertest.a tests/support/libnodeworld.a
 tests_system_disks_test_agent_second_disks_SOURCES = tests/system/disks/test_agent_second_disks.c $(AGENT_WORLD)
 tests_system_disks_test_agent_second_disks_LDADD = $(LINK_AGENT_WORLD)
 check_PROGRAMS += tests/system/share/test_agent_share
-TESTS += tests/system/share/test_agent_share
+TESTS += tests/system/share/test_agent_share %D%/share/new_agent.bats
 tests_system_share_test_agent_share_SOURCES = tests/system/share/test_agent_share.c $(AGENT_WORLD)
 tests_system_share_test_agent_share_LDADD = $(LINK_AGENT_WORLD)
 

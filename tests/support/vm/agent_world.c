@@ -10,6 +10,7 @@
 #include "lib/protocol/vm/vm_keys.h"
 #include "lib/transport/timer.h"
 #include "nodeagent/launcher/agent_config.h"
+#include "nodeagent/launcher/channel.h"
 #include "nodeagent/storage/directory_driver.h"
 
 #include <fcntl.h>
@@ -525,9 +526,39 @@ void agent_world_stop(struct agent_world *world)
     (void)agent_world_ended(world);
 }
 
+/* Discards what the launcher has sent, up to the answer with this tag. */
+static bool is_answered(const struct agent_world *world, uint32_t tag)
+{
+    OWN(channel_message) struct channel_message message = {0};
+    struct launcher_notice notice;
+
+    assert_ok(channel_message_new(&message));
+    while (channel_receive(world->channel, &message) == STATUS_OK) {
+        channel_message_close_fds(&message);
+        assert_ok(launcher_notice_parse((struct view){message.data, message.size}, &notice));
+        if (notice.kind == LAUNCHER_ANSWER && notice.tag == tag) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A real agent gets a new channel. These share one, so the next must not find the answers to the
+ * last one's requests. The launcher answers in order. */
+static void channel_drain(struct agent_world *world)
+{
+    const struct launcher_request request = {.kind = LAUNCHER_INSPECT, .tag = UINT32_MAX};
+    OWN(bytes) struct bytes bytes = {0};
+
+    assert_ok(launcher_request_encode(&request, &bytes));
+    assert_ok(channel_send(world->channel, bytes_view(&bytes), NULL, 0));
+    WAIT(world, is_answered(world, request.tag), (void)0)
+}
+
 void agent_world_restart_agent(struct agent_world *world)
 {
     vms_close(world->vms);
+    channel_drain(world);
     reports_drop(world);
     agent_start(world);
 }

@@ -1,6 +1,7 @@
 /* What the agent does while a VM's key share is missing, and with orders that do not fit a VM. */
 #include "tests/support/vm/agent_world.h"
 
+#include "lib/protocol/disk/disk_message.h"
 #include "lib/protocol/health/health_message.h"
 #include "lib/protocol/share/share_keys.h"
 #include "lib/transport/timer.h"
@@ -130,6 +131,18 @@ static void health_order(struct agent_world *world)
     assert_true(vms_message(world->vms, TCCP__NODE_MESSAGE_KIND__HEALTH_ORDER, bytes_view(&bytes)));
 }
 
+static void snapshot(struct agent_world *world)
+{
+    Tccp__VmCommand message = TCCP__VM_COMMAND__INIT;
+    struct disk_order_message room;
+
+    message.action = TCCP__VM_ACTION__VM_ACTION_SNAPSHOT;
+    message.number = 1;
+    message.disk = disk_order_to_message(&world->first, &room);
+    agent_world_command(world, message);
+    (void)agent_world_expect(world, EVENT(SNAPSHOT_TAKEN));
+}
+
 TEST(a_guest_runs_on_under_a_new_agent_and_only_what_needs_the_key_waits)
 {
     struct agent_world *world = suspendable(*state);
@@ -139,6 +152,7 @@ TEST(a_guest_runs_on_under_a_new_agent_and_only_what_needs_the_key_waits)
     (void)agent_world_expect(world, EVENT(RESUMED));
     world->first.size *= 2;
     agent_world_settle(world);
+    snapshot(world);
     disk = agent_world_attach(world, "data");
     agent_world_tell(world);
     health_order(world);
