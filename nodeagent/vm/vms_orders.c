@@ -33,13 +33,10 @@ struct opened_order {
 
 static void opened_order_free(struct opened_order *opened)
 {
-    if (opened) {
-        launch_order_free(&opened->order);
-        vm_secret_free(&opened->secret);
-        free(opened);
-    }
+    launch_order_free(&opened->order);
+    vm_secret_free(&opened->secret);
 }
-DEFINE_OWN_POINTER(opened_order, opened_order_free)
+DEFINE_OWN_VALUE(opened_order, opened_order_free)
 
 /* --- orders that do not fit the instance --- */
 
@@ -330,16 +327,24 @@ bool entry_awaits_share(const struct vm_entry *entry)
     return entry->order && entry->order->secret.key.size == 0;
 }
 
+static void order_drop(struct vm_entry *entry)
+{
+    if (entry->order) {
+        opened_order_free(entry->order);
+        free(TAKE(entry->order));
+    }
+}
+
 void entry_order_close(struct vm_entry *entry)
 {
     share_hold_free(TAKE(entry->share));
-    opened_order_free(TAKE(entry->order));
+    order_drop(entry);
 }
 
 void entry_order_continue(struct vm_entry *entry)
 {
     const bool begins = entry->record.state == RECORD_AWAITING_KEY;
-    OWN(opened_order) struct opened_order *opened = NULL;
+    OWN(opened_order) struct opened_order opened = {0};
     struct registrant_identity identity;
 
     /* A job may have begun on its files during the wait. */
@@ -348,12 +353,13 @@ void entry_order_continue(struct vm_entry *entry)
         (begins && !disk_service_claim(entry->vms->disks, &entry->order->order))) {
         return;
     }
-    opened = TAKE(entry->order);
-    proof_make(entry, &opened->order, &opened->secret, &identity.scope);
+    opened = *entry->order;
+    free(TAKE(entry->order));
+    proof_make(entry, &opened.order, &opened.secret, &identity.scope);
     if (record_move(&entry->record, RECORD_KEYED)) {
-        begin(entry, &opened->order, &opened->secret, &opened->policy);
+        begin(entry, &opened.order, &opened.secret, &opened.policy);
     } else {
-        take_key_again(entry, &opened->order, &opened->secret, &opened->policy);
+        take_key_again(entry, &opened.order, &opened.secret, &opened.policy);
         answer_again(entry);
     }
 }
@@ -406,7 +412,7 @@ static void end_for_order(struct vm_entry *entry, const struct launch_order *ord
     entry_end(entry, RECORD_ENDED, "%s", why);
 }
 
-/* Takes `opened`, which replaces any earlier order that has waited. */
+/* Takes the contents of `opened`, which replaces any earlier order that has waited. */
 static void order_apply(struct vm_entry *entry, struct opened_order *opened,
                         const struct registrant_identity *identity)
 {
@@ -418,18 +424,20 @@ static void order_apply(struct vm_entry *entry, struct opened_order *opened,
         take_order_again(entry, order, &opened->policy);
     }
     if (entry->record.state == RECORD_ENDING || entry->record.state == RECORD_OVER) {
-        opened_order_free(opened);
         return;
     }
-    opened_order_free(entry->order);
-    entry->order = opened;
+    order_drop(entry);
+    entry->order = malloc(sizeof *entry->order);
+    ASSERT(entry->order);
+    *entry->order = TAKE(*opened);
     if (!entry_awaits_share(entry)) {
         entry_order_continue(entry);
         return;
     }
     if (!entry->share) {
-        entry->share = share_hold_new(entry->vms->shares, &entry->record.vm,
-                                      order->guest->request.guest, on_share_offered, entry);
+        entry->share =
+            share_hold_new(entry->vms->shares, &entry->record.vm,
+                           entry->order->order.guest->request.guest, on_share_offered, entry);
     }
     answer_again(entry);
 }
@@ -438,14 +446,14 @@ static void order_apply(struct vm_entry *entry, struct opened_order *opened,
 static void open_order(struct vms *vms, struct vm_entry *entry, struct launch_order *checked,
                        const struct registrant_identity *identity, bool begins)
 {
-    OWN(opened_order) struct opened_order *opened = calloc(1, sizeof *opened);
     const struct order_header header = checked->header;
+    OWN(opened_order) struct opened_order opened = {0};
     struct refusal refusal = {0};
     enum status status;
 
-    ASSERT(opened);
-    opened->order = TAKE(*checked);
-    status = order_open(entry, opened, identity, begins, &refusal);
+    ASSERT(begins || entry);
+    opened.order = TAKE(*checked);
+    status = order_open(entry, &opened, identity, begins, &refusal);
     if (status != STATUS_OK) {
         log_vm_refusal("order-refused", &header.vm, status, &refusal);
         if (begins) {
@@ -460,17 +468,17 @@ static void open_order(struct vms *vms, struct vm_entry *entry, struct launch_or
         if (entry) {
             entry_forget(entry);
         }
-        order_apply(entry_new(vms, &record), TAKE(opened), identity);
-    } else if (has_other_policy(entry, &opened->order)) {
+        order_apply(entry_new(vms, &record), &opened, identity);
+    } else if (has_other_policy(entry, &opened.order)) {
         end_for_order(
-            entry, &opened->order,
+            entry, &opened.order,
             "it ran under another policy change than the coordinator has: see `tccpctl vm "
             "policy set --help`");
-    } else if (has_other_boot(entry, &opened->order)) {
-        end_for_order(entry, &opened->order,
+    } else if (has_other_boot(entry, &opened.order)) {
+        end_for_order(entry, &opened.order,
                       "the coordinator has forgotten that a rescue boot began or ended");
     } else {
-        order_apply(entry, TAKE(opened), identity);
+        order_apply(entry, &opened, identity);
     }
 }
 
@@ -492,6 +500,7 @@ static void carry_out(struct vms *vms, struct launch_order *order,
         open_order(vms, entry, order, identity, answer == ORDER_BEGIN);
         return;
     case ORDER_REPORT:
+        ASSERT(entry);
         vms_report(vms, &header->vm, header->generation,
                    entry->record.outcome == RECORD_NO_OUTCOME ? RECORD_FAILED
                                                               : entry->record.outcome,
