@@ -549,6 +549,10 @@ static void next_set(const struct client_session *session, struct value *object,
                          "and the VM's --after time have run out");
         return;
     }
+    if (*refusal_hint(refusal_of_name(vm->share_denial))) {
+        value_set_string(object, "next", refusal_hint(refusal_of_name(vm->share_denial)));
+        return;
+    }
     if (vm_waits_for_share(vm)) {
         value_set(object, "next",
                   value_format("its customer runs `tccp-share`, or `tccpctl vm share answer %s`",

@@ -268,7 +268,7 @@ records() {
         applies "" "site/$name.vm"
         tccpctl vm stop "$name" --force --wait
         mapfile -t -O "${#settings[@]}" settings < <(tccpctl help vm import | grep -oP '^ {1,6}--no-\K[a-z-]+' |
-            grep -vxE 'network|restart|color|vtpm|wait')
+            grep -vxE 'network|restart|color|share|vtpm|wait')
     done
     run -1 tccpctl vm launch site/image --name fuller --again "${options[@]:0:9}" --vcpu 1 --hostname else --no-restart -o json
     jq -e '.error.code == "already-exists" and all(.warnings[]; .code == "setting-ignored") and
