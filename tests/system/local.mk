@@ -340,6 +340,7 @@ TESTS += %D%/recovery/forgotten_disks.bats
 
 # VMs with a key share.
 TESTS += %D%/share/story.bats
+TESTS += %D%/share/service.bats
 TESTS += %D%/share/client.bats
 TESTS += %D%/share/waiting.bats
 TESTS += %D%/share/backups.bats %D%/share/seed.bats

@@ -306,8 +306,11 @@ static enum exit_code node_judge(struct exchange *exchange, bool *ret_is_decided
 
 static struct share_log_entry entry_of(const struct exchange *exchange, const struct waiting_vm *vm)
 {
-    return (struct share_log_entry){&vm->claim, manifest_in_use(exchange),
-                                    protobuf_view(exchange->node->ek_name),
+    const struct view ek_name = protobuf_view(exchange->node->ek_name);
+    const struct manifest_node *node = manifest_node_by_ek(manifest_in_use(exchange), ek_name);
+
+    return (struct share_log_entry){&vm->claim, manifest_in_use(exchange), ek_name,
+                                    node ? node->name : "",
                                     vm->denial.code == REFUSAL_NONE ? NULL : &vm->denial};
 }
 
@@ -336,10 +339,9 @@ static bool decision_is_new(struct share_answerer *answerer, const struct share_
 
 static void decision_note(const struct client_context *client, const struct share_log_entry *entry)
 {
-    const struct manifest_node *node = manifest_node_by_ek(entry->manifest, entry->ek_name);
     const struct phrase what = phrase_of(
         "the share of %s%sVM %.12s to %s", entry->claim->name, *entry->claim->name ? ", " : "",
-        hex_digest(&entry->claim->vm).text, node ? node->name : "an unknown node");
+        hex_digest(&entry->claim->vm).text, *entry->node ? entry->node : "an unknown node");
 
     if (client->verbose && entry->denial) {
         client_note(client, "denied %s: %s (%s)", what.text, refusal_sentence(entry->denial->code),

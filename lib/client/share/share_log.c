@@ -25,7 +25,6 @@ char *share_text_clean(char *text)
 
 void share_log_format(struct writer *lines, uint64_t time_s, const struct share_log_entry *entry)
 {
-    const struct manifest_node *node = manifest_node_by_ek(entry->manifest, entry->ek_name);
     struct phrase name = phrase_of("%s", entry->claim->name);
     struct phrase detail = phrase_of("%s", entry->denial ? entry->denial->detail : "");
     char ek[HEX_SIZE(TPM_NAME_SIZE_MAX)];
@@ -34,7 +33,7 @@ void share_log_format(struct writer *lines, uint64_t time_s, const struct share_
     hex_encode(entry->ek_name, ek);
     writer_format(lines, "%s\t%s\t%s\t%s\t%s\t%s\t", time_show(time_s).text,
                   entry->denial ? "denied" : "released", hex_digest(&entry->claim->vm).text,
-                  share_text_clean(name.text), node ? node->name : "", ek);
+                  share_text_clean(name.text), entry->node, ek);
     writer_format(lines, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s\n", entry->manifest->version,
                   hex_digest(&entry->manifest->digest).text, entry->claim->policy_version.number,
                   entry->denial ? refusal_name(entry->denial->code) : "",

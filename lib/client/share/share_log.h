@@ -16,7 +16,7 @@ enum share_log_field {
     SHARE_LOG_EVENT, /* "released" or "denied" */
     SHARE_LOG_VM,
     SHARE_LOG_NAME,
-    SHARE_LOG_NODE, /* empty if no manifest lists the EK */
+    SHARE_LOG_NODE,
     SHARE_LOG_EK,
     SHARE_LOG_MANIFEST_VERSION,
     SHARE_LOG_MANIFEST,
@@ -31,6 +31,7 @@ struct share_log_entry {
     const struct share_claim *claim;
     const struct manifest *manifest;
     struct view ek_name;
+    const char *node;             /* empty if the manifest does not list that EK */
     const struct refusal *denial; /* NULL for a release */
 };
 /* Adds the entry's line. Pure. */

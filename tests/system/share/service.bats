@@ -36,6 +36,10 @@ entries() {
     share_tool log --json | jq -r --arg name "$1" "select(.name == \$name) | $2" | uniq
 }
 
+waits() {
+    [ "$(customer_json .cause vm get "$1")" = waits-for-share ]
+}
+
 owner_is_told() {
     [[ $(customer_json '"\(.share_denial) \(.share_denial_detail)"' vm get "$1") == *"$2"* ]]
 }
@@ -134,6 +138,22 @@ manifest_next() {
     customer vm stop vault --force --yes --wait
 }
 
+@test "one quote serves all VMs that wait on a node" {
+    local name quotes
+
+    for name in one two three; do
+        customer vm launch image --name "$name" --node n1 --share --no-wait
+        eventually 60 n1 tc1 -- waits "$name"
+    done
+    quotes=$(grep -c share-quoted "$run/n1.log" || [ $? = 1 ])
+    service_start
+    for name in one two three; do
+        guest_runs "$name" n1
+    done
+    [ "$(grep -o 'share-quoted.*' "$run/n1.log" | tail -n +$((quotes + 1)))" = "share-quoted vms=3" ]
+    customer vm stop one two three --force --yes --wait
+}
+
 @test "nothing is released while the log cannot be written, and half a line does not damage the next" {
     customer vm launch image --name unlogged --share --no-wait
     mkdir "$state/log"
@@ -143,6 +163,12 @@ manifest_next() {
 
     service_stop
     rmdir "$state/log"
+    truncate -s 256M "$state/log"
+    service_start
+    said "has reached 256 MiB"
+    refute guest_pid unlogged
+
+    service_stop
     printf '2027-01-01T00:00:00Z\treleased\t\033[2J' >"$state/log"
     service_start
     guest_runs unlogged
@@ -155,7 +181,11 @@ manifest_next() {
 @test "it accepts no older manifest and no older policy than it has seen" {
     local seen=${state%.share}.seen id
 
-    customer vm launch image --name replayed --share --no-wait
+    customer vm launch image --name replayed --node n1 --share --wait
+    customer vm stop replayed --force --yes --wait
+    customer vm policy set replayed --require zone=n1
+    customer vm start replayed --no-wait
+    rm "$state/log"
     id=$(customer_json .vm vm get replayed)
     mkdir -p "$state/policies"
     printf '%016x%064x' 7 1 | xxd -r -p >"$state/policies/$id"
@@ -173,7 +203,6 @@ manifest_next() {
     cp seen "$seen"
     [ "$(entries replayed .event)" = denied ]
 
-    customer vm policy set replayed --no-migrate --no-wait
     service_start
     guest_runs replayed
     [ "$(entries replayed 'select(.event == "released") | .policy_number')" = 1 ]

@@ -1,5 +1,6 @@
 # tests of cli
 UNIT_CLI = \
+	%D%/test_share_log \
 	tests/unit/cli/test_answer \
 	tests/unit/cli/test_disk_copies \
 	tests/unit/cli/test_disk_key \
@@ -64,6 +65,7 @@ tests_unit_cli_test_answer_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_value_LDADD = $(LINK_CLI) $(LINK_TEST) $(JANSSON_LIBS)
 tests_unit_cli_test_request_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_image_library_LDADD = $(LINK_CLI) $(LINK_TEST)
+tests_unit_cli_test_share_log_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_size_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_LDADD = tests/support/libperimetertest.a $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_file_measurements_LDADD = $(LINK_CLI) $(LINK_TEST)
