@@ -34,6 +34,21 @@ static bool is_meant(const struct backup_catalog *catalog, const char *name)
     return is_named;
 }
 
+/* The seed can give a VM without a share the name of a deleted VM that had one. */
+static void rename_warn(const struct backup_catalog *catalog)
+{
+    const struct owned_vm *vm = &catalog->vm;
+
+    if (!vm->status && !guest_setup_has_share(vm->request.guest) &&
+        !backup_directory_matches(backup_vm_directory("", vm->request.name, &vm->id).text,
+                                  catalog->query->word)) {
+        client_alert(catalog->client, "backup-renamed",
+                     "this VM was launched as %s, without a key share, and only its backup says "
+                     "that it was renamed",
+                     vm->request.name);
+    }
+}
+
 /* SHARE-7: the seed can forge a backup from before a VM had a share, and with it all its settings.
  */
 static enum exit_code predecessor_accept(struct backup_chain *chain, bool is_named)
@@ -102,6 +117,7 @@ enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s
                 .text,
             chain->spec.settings.name, catalog->query->word);
     }
+    rename_warn(catalog);
     return catalog->maker == &catalog->vm ? EXIT_DONE : predecessor_accept(chain, time_s != 0);
 }
 

@@ -74,9 +74,14 @@ restore_has_marker() {
     customer vm backup create db --no-wait
     eventually 60 n1 tc1 -- backup_waits db
     [ "$(customer_json '.failure == null and (.waits_for | test("key share"))' vm backup schedule db)" = true ]
+    customer vm export db db-export
     service_start
     eventually 60 n1 tc1 share -- backups_are db "full increment increment increment"
     restore_has_marker db
+
+    # A command that waits answers for its own VM.
+    service_stop
+    back_up db --full
 }
 
 @test "a restore keeps the share, the data disks and their origins, also after the VM is deleted" {
@@ -120,6 +125,8 @@ settings_of() {
 }
 
 @test "a restore takes the settings of a VM with a share only from its owners, whatever the seed writes into the manifest" {
+    local id
+
     customer vm launch reserved --name vault --share --label tier=back --wait
     customer vm stop vault --force --yes --wait
     customer vm policy set vault --name safe --may-suspend
@@ -130,15 +137,21 @@ settings_of() {
     forge safe
     run -0 customer vm backup verify safe
     [[ $output == *"signed the backup's name, policy and networks"*"labels"*"kernel profile"* && $output != *forged* ]]
-    customer vm backup restore safe --name guarded --out guarded --wait
+    id=$(customer_json .vm vm get safe)
+    vms_delete safe
+    customer vm backup restore "$id" --name guarded --carry labels --wait
     [ "$(settings_of guarded | xargs)" = "[true,{}] [true,false]" ]
 
     customer vm launch image --name control --wait
     forge control
     [ "$(customer_json .name vm backup verify control)" = forged ]
-    customer vm backup restore control --name misled --allow-ordinary-hosts --wait
-    [ "$(customer_json .may_restart vm policy show misled)" = false ]
-    vms_delete genuine guarded control misled
+    vms_delete control
+    run -0 customer vm backup restore control --name misled --carry labels --allow-ordinary-hosts --wait
+    [ "$(settings_of misled | xargs)" = "[false,{forged:yes}] [false,false]" ]
+    mv store/objects/*/backups/control.* "$(echo store/objects/*/backups/control.* | sed 's/control[.]/forged./')"
+    run -0 customer vm backup verify forged
+    [[ $output == *"launched as control, without a key share"* ]]
+    vms_delete genuine guarded misled
 }
 
 # seed_on_backup FUNCTION VM-ID BACKUP
@@ -149,6 +162,7 @@ seed_on_backup() {
 @test "a history survives rekeys with and without a share, and the seed opens only the backups of VMs without one" {
     local ids=() backups=() option i
 
+    only_with_all
     image_seal unshared
     customer vm launch unshared --name keyed --wait
     customer vm backup schedule keyed --off --to "${bucket[@]}"
@@ -220,4 +234,40 @@ is_removed() {
     customer vm start team --wait
     guest_runs team
     vms_delete team
+}
+
+@test "another node on shared storage backs a stopped VM up when the service returns" {
+    only_with_all
+    customer vm launch reserved --name moved --node n1 --share --may-migrate --wait
+    guest_runs moved n1
+    customer vm stop moved --force --yes --wait
+    back_up moved
+    service_stop
+    node_power_cut n1
+    customer vm backup create moved --no-wait
+    eventually 120 n2 tc1 -- backup_waits moved
+    service_start
+    eventually 60 n2 tc1 share -- backups_are moved "full increment"
+    restore_has_marker moved
+    node_boot n1
+}
+
+@test "release 0.4 refuses the backup of a VM with a share" {
+    local release=$TOP_BUILDDIR/releases/6cb373a0 status=0 name
+
+    only_with_all
+    "$TOP_SRCDIR/build-aux/build-release" 6cb373a0 "$release" || status=$?
+    [ "$status" != 77 ] || skip "the git history does not reach release 0.4.0"
+    [ "$status" = 0 ]
+    customer vm launch reserved --name modern --share --wait
+    customer vm launch image --name usual --wait
+    for name in modern usual; do
+        customer vm backup schedule $name --off --to "${bucket[@]}"
+        back_up $name
+    done
+    mkdir old
+    set -- --from "${bucket[@]}" --identity carol/.config/tccp/carol.key --perimeter "$(<id)"
+    user=old tool=$release/build/cli/tccpctl run -0 customer vm backup restore usual --out usual-restored "$@"
+    user=old tool=$release/build/cli/tccpctl run -3 customer vm backup restore modern --out modern-restored "$@"
+    [ ! -e modern-restored ]
 }

@@ -1,6 +1,7 @@
 # tests of lib/protocol
 
 UNIT_PROTOCOL_VM = \
+	%D%/test_backup_keys \
 	%D%/test_backup_settings \
 	%D%/test_boot_data \
 	%D%/test_evidence_transfer \
@@ -25,6 +26,7 @@ UNIT_PROTOCOL_VM = \
 check_PROGRAMS += $(UNIT_PROTOCOL_VM)
 TESTS += $(UNIT_PROTOCOL_VM)
 
+tests_unit_lib_protocol_test_backup_keys_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_backup_settings_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_image_manifest_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
 tests_unit_lib_protocol_test_evidence_transfer_LDADD = $(LINK_PROTOCOL) $(LINK_TEST)
