@@ -13,6 +13,7 @@
 static const struct config_key keys[] = {
     {.name = "require", .type = CONFIG_STRINGS, .may_hold_secret = true},
     {.name = "spread", .type = CONFIG_STRING},
+    {.name = "private", .type = CONFIG_STRING},
     {.name = "on-lost-lease", .type = CONFIG_STRING},
     {.name = "on-quarantine", .type = CONFIG_STRING},
     {.name = "after", .type = CONFIG_STRING},
@@ -186,6 +187,19 @@ static enum status spread_set(struct launch_policy *policy, const char *text,
     return STATUS_OK;
 }
 
+static enum status private_network_set(struct launch_policy *policy, const char *text,
+                                       struct refusal *ret_refusal)
+{
+    if (!private_network_name_is_valid(text)) {
+        return refuse(ret_refusal, REFUSAL_MALFORMED,
+                      "takes a network's name, or none: a name has 1 to 63 lower-case letters, "
+                      "digits and '-', and neither begins nor ends with '-'");
+    }
+    (void)snprintf(policy->private_network, sizeof policy->private_network, "%s",
+                   strcmp(text, "none") == 0 ? "" : text);
+    return STATUS_OK;
+}
+
 /* The words that have a value, in a file and as options alike. */
 static const struct setter {
     const char *name, *subject; /* of the sentence that says what is wrong */
@@ -197,6 +211,7 @@ static const struct setter {
     {"on-quarantine", "on-quarantine", false, quarantine_set},
     {"after", "after", false, after_set},
     {"spread", "spread", false, spread_set},
+    {"private", "private", false, private_network_set},
     {"max-pause", "max-pause", false, max_pause_set},
     {"on-unhealthy", "on-unhealthy", true, health_rule_add},
     {"tokens", "tokens", true, health_tokens_add},

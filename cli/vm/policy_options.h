@@ -3,6 +3,7 @@
  *
  *     require = {"zone=a,b", "disk=ssd"}
  *     spread = "web"
+ *     private = "acme"
  *     on-lost-lease = "pause"
  *     on-quarantine = "fence"
  *     after = "5m"
@@ -32,8 +33,8 @@
 
 #define X(type, name, max) +1
 enum {
-    POLICY_SETTING_COUNT =
-        5 /* require, spread, on-..., token-issuer */ + 6 /* health */ POLICY_SETTING_LIST(X)
+    POLICY_SETTING_COUNT = 6 /* require, spread, private, on-..., token-issuer */ +
+                           6 /* health */ POLICY_SETTING_LIST(X)
 };
 #undef X
 
@@ -61,6 +62,8 @@ bool policy_key_is_list(const char *key);
      "secure-boot, hardware-tpm, memory-isolation or host-profile; repeatable"},                   \
     {"spread", 0, "NAME",                                                                          \
      "never share a node with your other VMs of this group; the operator can read its name"},      \
+    {"private", 0, "NAME",                                                                         \
+     "join an encrypted network with your other VMs that name it; the operator can read its name"},\
     {"on-lost-lease", 0, "ACTION",                                                                 \
      "pause or stop the VM when its node loses its lease (default: pause)"},                       \
     {"on-quarantine", 0, "ACTION",                                                                 \

@@ -65,6 +65,11 @@ static struct value *spread_value(const struct launch_policy *policy)
     return policy->spread[0] ? value_string(policy->spread) : value_null();
 }
 
+static struct value *private_network_value(const struct launch_policy *policy)
+{
+    return policy->private_network[0] ? value_string(policy->private_network) : value_null();
+}
+
 static struct value *lost_lease_value(const struct launch_policy *policy)
 {
     return value_string(policy->on_lost_lease == ON_LOST_LEASE_STOP ? "stop" : "pause");
@@ -111,6 +116,7 @@ static const struct policy_setting {
 } settings[] = {
     {"require", "require", MEMBER(rule_count), ~(1U << TRAIT_HOST_PROFILE), requirements_value},
     {"spread", "spread", MEMBER(spread), 0, spread_value},
+    {"private", "private", MEMBER(private_network), 0, private_network_value},
     {"on-lost-lease", "on_lost_lease", MEMBER(on_lost_lease), 0, lost_lease_value},
     {"on-quarantine", "on_quarantine", MEMBER(on_quarantine), 0, quarantine_value},
     {"after", "after", MEMBER(after_ms), 0, after_value},

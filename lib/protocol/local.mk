@@ -58,6 +58,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/vm/guest_machine.c %D%/vm/guest_machine.h \
 	%D%/vm/guest_machine_addresses.c %D%/vm/guest_machine_digest.c %D%/vm/guest_machine_manifest.c \
 	%D%/net/guest_card.c %D%/net/guest_card.h \
+	%D%/net/private_network.h \
 	%D%/types/guest_format.h \
 	%D%/types/guest_platform.h \
 	%D%/types/protocol_text.h \

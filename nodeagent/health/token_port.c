@@ -1,6 +1,7 @@
 #include "nodeagent/health/token_port.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/base/secret.h"
 #include "lib/protocol/token/token_line.h"
 #include "lib/transport/timer.h"
 
@@ -26,12 +27,13 @@ struct token_port {
 static void line_send(const struct token_port *port, const char *id, const char *result,
                       const char *value)
 {
-    char line[TOKEN_MESSAGE_SIZE_MAX];
+    char line[TOKEN_REPLY_SIZE_MAX];
     const int length = snprintf(line, sizeof line, "%s %s %s\n", id, result, value);
 
     if (length > 0 && (size_t)length < sizeof line) {
         (void)send(port->fd, line, (size_t)length, MSG_NOSIGNAL | MSG_DONTWAIT);
     }
+    secret_wipe(line, sizeof line); /* A list of peers has the VM's private key. */
 }
 
 void token_port_reply(struct token_port *port, const Tccp__TokenReply *reply)

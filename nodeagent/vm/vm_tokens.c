@@ -1,5 +1,6 @@
 /* Connects a VM with its token port. The launcher holds the socket, so it outlives an agent. */
 #include "lib/base/message.h"
+#include "lib/base/secret.h"
 #include "lib/protocol/token/token_line.h"
 #include "nodeagent/vm/vms_internal.h"
 
@@ -44,11 +45,14 @@ void vms_take_token(struct vms *vms, struct view payload,
 {
     OWN(message)
     Tccp__TokenReply *reply = (Tccp__TokenReply *)protobuf_unpack(&tccp__token_reply__descriptor,
-                                                                  payload, TOKEN_MESSAGE_SIZE_MAX);
+                                                                  payload, TOKEN_REPLY_SIZE_MAX);
     const struct vm_entry *entry =
         reply && reply->vm.len == SHA256_SIZE ? table_find(&vms->table, reply->vm.data) : NULL;
 
     if (entry && entry->tokens.port) {
         token_port_reply(entry->tokens.port, reply);
+    }
+    if (reply && reply->token[0]) {
+        secret_wipe(reply->token, strlen(reply->token));
     }
 }

@@ -279,6 +279,9 @@ static enum status words_check(const struct registry *registry, const char *name
     if (policy->spread[0]) {
         TRY(level_check(registry, LEVEL_SPREAD, "--spread needs", ret_refusal));
     }
+    if (policy->private_network[0]) {
+        TRY(level_check(registry, LEVEL_PRIVATE_NETWORKS, "--private needs", ret_refusal));
+    }
     if (policy->token_issuer[0]) {
         TRY(level_check(registry, LEVEL_TOKEN_ISSUER, "--token-issuer needs", ret_refusal));
     }

@@ -20,6 +20,9 @@ enum exit_code launch_compat_check(const struct launch_job *launch)
         return session_require_level(launch->session, what, SHARE_LEVEL, "a key share needs",
                                      "nothing was sent; ask the operator to upgrade");
     }
+    if (launch->spec.settings.policy.private_network[0]) {
+        return session_require_level(launch->session, what, PRIVATE_LEVEL, "--private needs", hint);
+    }
     if (signed_option) {
         (void)snprintf(who_needs, sizeof who_needs, "--%s needs", signed_option->key);
         return session_require_level(launch->session, what, RELEASE_0_4_LEVEL, who_needs, hint);

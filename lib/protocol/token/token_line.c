@@ -1,5 +1,7 @@
 #include "lib/protocol/token/token_line.h"
 
+#include "lib/protocol/net/private_network.h"
+
 #include <string.h>
 
 #define DIGITS "0123456789"
@@ -44,7 +46,8 @@ bool token_request_set(struct token_request *request, struct view id, struct vie
         return false;
     }
     memcpy(request->id, id.data, id.size);
-    if (!token_audience_is_valid(audience)) {
+    if (!token_audience_is_valid(audience) &&
+        !view_equal(audience, view_string(PRIVATE_PEERS_REQUEST))) {
         return false;
     }
     if (nonce.size > 0) {
@@ -55,6 +58,11 @@ bool token_request_set(struct token_request *request, struct view id, struct vie
     }
     memcpy(request->audience, audience.data, audience.size);
     return true;
+}
+
+bool token_request_is_for_peers(const struct token_request *request)
+{
+    return strcmp(request->audience, PRIVATE_PEERS_REQUEST) == 0;
 }
 
 /* Removes the first word from *rest, with the space after it. */

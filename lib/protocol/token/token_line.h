@@ -4,6 +4,8 @@
  *     guest: ID AUDIENCE [NONCE]
  *     agent: ID ok TOKEN, or ID refused REASON
  *
+ * The members of a private network also ask for their peers (lib/protocol/net/private_network.h).
+ *
  * Invariant: no field of a token_request holds a character that JSON or a line would have to
  * escape.
  */
@@ -18,7 +20,9 @@ enum {
     TOKEN_NONCE_LENGTH_MIN = 8,
     TOKEN_NONCE_LENGTH_MAX = 88,
     TOKEN_LINE_LENGTH_MAX = 320,   /* of a request; longer than any valid one */
-    TOKEN_MESSAGE_SIZE_MAX = 4096, /* bytes of a TokenRequest, a TokenReply or a reply's line */
+    TOKEN_MESSAGE_SIZE_MAX = 4096, /* bytes of a TokenRequest, or of a TokenReply with a token */
+    /* The bytes of any TokenReply or its line. The longest is the list of a private network. */
+    TOKEN_REPLY_SIZE_MAX = 32 * 1024,
 };
 
 struct token_request {
@@ -46,6 +50,7 @@ bool token_audience_is_valid(struct view audience);
  * the refusal can name it. It is empty otherwise. */
 bool token_request_set(struct token_request *request, struct view id, struct view audience,
                        struct view nonce);
+bool token_request_is_for_peers(const struct token_request *request);
 
 /* The line that the guest has not finished yet. It starts as zeroes. */
 struct token_line {

@@ -40,8 +40,9 @@ enum guest_feature {
     FEATURE_TOKEN_ISSUER = GUEST_VERSION_INTEGRITY, /* nodes can parse a policy that names one */
     /* Its launch came at a command level at which closed members record suspected rollbacks. */
     FEATURE_ROLLBACK_RECORD = GUEST_VERSION_INTEGRITY,
-    FEATURE_SYNCED_SETUP = GUEST_VERSION_FIFTH, /* cloud-init's setup survives a reset */
-    FEATURE_KEY_SHARE = GUEST_VERSION_FIFTH,    /* The customer may hold a part of its key. */
+    FEATURE_SYNCED_SETUP = GUEST_VERSION_FIFTH,    /* cloud-init's setup survives a reset */
+    FEATURE_KEY_SHARE = GUEST_VERSION_FIFTH,       /* The customer may hold a part of its key. */
+    FEATURE_PRIVATE_NETWORK = GUEST_VERSION_FIFTH, /* It can join a private network. */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

@@ -115,6 +115,7 @@ enum status launch_policy_build(const struct launch_policy *policy, struct bytes
     message.health = write_health(&policy->health, &health);
     message.token_issuer = protobuf_string(policy->token_issuer);
     message.spread = protobuf_string(policy->spread);
+    message.private_network = protobuf_string(policy->private_network);
 #define X(type, name, max) message.name = (__typeof__(message.name))policy->name;
     POLICY_SETTING_LIST(X)
 #undef X
@@ -201,6 +202,10 @@ enum status launch_policy_parse(struct view bytes, struct launch_policy *ret_pol
         return refuse(refusal, REFUSAL_MALFORMED, "policy: spread");
     }
     strcpy(policy.spread, message->spread);
+    if (message->private_network[0] && !private_network_name_is_valid(message->private_network)) {
+        return refuse(refusal, REFUSAL_MALFORMED, "policy: private_network");
+    }
+    strcpy(policy.private_network, message->private_network);
     contradiction = launch_policy_contradiction(&policy);
     if (contradiction) {
         return refuse(refusal, REFUSAL_MALFORMED, "policy: %s", contradiction);

@@ -8,6 +8,7 @@
 #include "lib/base/sha256.h"
 #include "lib/base/typed.h"
 #include "lib/health/health_policy.h"
+#include "lib/protocol/net/private_network.h"
 #include "lib/protocol/token/token_prefix.h"
 #include "lib/protocol/types/guest_format.h"
 #include "lib/protocol/types/protocol_text.h"
@@ -65,6 +66,7 @@ struct launch_policy {
     struct health_policy health;
     char token_issuer[TOKEN_PREFIX_LENGTH_MAX + 1]; /* only its prefix; may be empty */
     char spread[NAME_LENGTH_MAX + 1];               /* the name of its spread group, or "" */
+    char private_network[NAME_LENGTH_MAX + 1];      /* the name of its private network, or "" */
 };
 
 /* These are the settings that only the first owner may change. */
@@ -72,7 +74,8 @@ static inline bool launch_policy_same_tokens(const struct launch_policy *one,
                                              const struct launch_policy *other)
 {
     return one->health.token_needs == other->health.token_needs &&
-           strcmp(one->token_issuer, other->token_issuer) == 0;
+           strcmp(one->token_issuer, other->token_issuer) == 0 &&
+           strcmp(one->private_network, other->private_network) == 0;
 }
 
 /* How its fields contradict each other; NULL where they do not. Inline: the pure core asks too. */
@@ -99,6 +102,9 @@ static inline const char *launch_policy_beyond_format(const struct launch_policy
     }
     if (policy->spread[0] && !guest_format_has(version, FEATURE_SPREAD)) {
         return "--spread";
+    }
+    if (policy->private_network[0] && !guest_format_has(version, FEATURE_PRIVATE_NETWORK)) {
+        return "--private";
     }
     return policy->may_suspend && !guest_format_has(version, FEATURE_SUSPEND) ? "--may-suspend"
                                                                               : NULL;

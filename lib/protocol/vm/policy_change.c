@@ -59,7 +59,7 @@ static enum status check_policy_step(const struct launch_policy *from,
     }
     if (by_second_owner && !launch_policy_same_tokens(from, to)) {
         return refuse(refusal, REFUSAL_NOT_AUTHORIZED,
-                      "only the first owner can change a VM's tokens");
+                      "only the first owner can change a VM's tokens or private network");
     }
     return STATUS_OK;
 }

@@ -75,7 +75,8 @@ enum {
     LEVEL_SHUTDOWNS = 9,      /* operators announce shutdowns for maintenance */
     LEVEL_KEY_SHARES = 9,     /* a customer holds a part of a VM's key */
     LEVEL_RETRIES = 9,        /* an automatic restart that has failed is tried again */
-    LEVEL_LATEST = 9,         /* that this version knows */
+    LEVEL_PRIVATE_NETWORKS = 9, /* VMs join private networks */
+    LEVEL_LATEST = 9,           /* that this version knows */
 };
 
 /*

@@ -353,6 +353,7 @@ static LAYOUT(vm_policy, struct launch_policy,
     OPTIONAL_PART(health, health, health_policy, health_rules_are_empty),
     TEXT(token_issuer, token_issuer),
     TEXT(spread, spread),
+    TEXT(private_network, private_network),
     POLICY_SETTING_LIST(SETTING));
 
 /* --- commands --- */

@@ -38,8 +38,9 @@ static enum status check_rights(const struct registry *registry, const struct vm
     if (!digest_equal(&command->actor, &vm->customer) &&
         (strcmp(change->name.text, vm->name.text) != 0 ||
          !launch_policy_same_tokens(&change->policy, &vm->policy))) {
-        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
-                      "only the first owner changes a VM's name or tokens");
+        return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED, "only the first owner changes a VM's %s",
+                      registry_wording(registry, LEVEL_PRIVATE_NETWORKS, "name or tokens",
+                                       "name, tokens or private network"));
     }
     if (launch_policy_needs_closed_hosts(&change->policy) !=
         launch_policy_needs_closed_hosts(&vm->policy)) {
