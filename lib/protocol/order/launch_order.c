@@ -354,10 +354,13 @@ enum status launch_order_check(struct view bytes, const struct order_expectation
     OWN(launch_order) struct launch_order order = {.image_location = ""};
     OWN(bytes) struct bytes document = {0};
     struct digest image;
+    enum status status;
 
     TRY(signed_message_check(SIGNED_LAUNCH_ORDER, bytes, &expectation->scope, expectation->tc_sign,
                              &document, refusal));
-    TRY(read_document(bytes_view(&document), &order, refusal));
+    status = read_document(bytes_view(&document), &order, refusal);
+    ret_order->header.vm = order.header.vm;
+    TRY(status);
     if (!view_equal((struct view){order.header.node, order.header.node_size}, expectation->node)) {
         return refuse(refusal, REFUSAL_ORDER, "the order is for another node");
     }

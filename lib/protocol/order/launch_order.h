@@ -123,7 +123,7 @@ struct order_expectation {
 /*
  * Refusals: MALFORMED, BAD_SIGNATURE; ORDER (for another node, or the manifest is not the one that
  * the header names, or cards, disk or options not those that the customer asked for); REGISTRATION
- * (not our present one).
+ * (not our present one). Even a refused order sets header.vm, for the log, if it is signed.
  */
 WARN_UNUSED enum status launch_order_check(struct view bytes,
                                            const struct order_expectation *expectation,
