@@ -346,3 +346,16 @@ TESTS += %D%/share/waiting.bats
 TESTS += %D%/share/backups.bats %D%/share/seed.bats
 check_PROGRAMS += tests/support/tools/seed_reader
 tests_support_tools_seed_reader_LDADD = lib/disk/libdisk.a lib/image/libimage.a $(LINK_TCD)
+TESTS += %D%/share/lying_leader.bats
+check_PROGRAMS += %D%/share/lying_tcd %D%/share/accomplice_agent
+tests_system_share_lying_tcd_SOURCES = %D%/share/lying_tcd.c %D%/share/plot.h $(tcd_tcd_SOURCES)
+tests_system_share_lying_tcd_CPPFLAGS = $(tcd_tcd_CPPFLAGS)
+tests_system_share_lying_tcd_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=launch_order_make,--wrap=migration_ticket_make,--wrap=node_server_link,--wrap=reconciler_tick
+tests_system_share_lying_tcd_LDADD = $(tcd_tcd_LDADD)
+tests_system_share_accomplice_agent_SOURCES = %D%/share/accomplice_agent.c %D%/share/plot.h $(nodeagent_nodeagent_SOURCES)
+tests_system_share_accomplice_agent_CFLAGS = $(nodeagent_nodeagent_CFLAGS)
+tests_system_share_accomplice_agent_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=SSL_select_next_proto,--wrap=migration_hello_parse,--wrap=migration_needs_vm_key \
+	-Wl,--wrap=migration_session_proof,--wrap=migration_vm_subkey,--wrap=worker_close_fd
+tests_system_share_accomplice_agent_LDADD = $(nodeagent_nodeagent_LDADD)
