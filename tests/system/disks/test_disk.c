@@ -759,7 +759,7 @@ TEST(too_small_a_size_does_not_put_saved_memory_into_the_image)
 {
     struct fixture *fixture = *state;
     struct test_store *store = begin(fixture);
-    const uint64_t false_limit = disk_layer_limit(16 * MIB);
+    const uint64_t false_limit = disk_layer_limit(SIZE / 4);
     struct disk_state closed;
 
     assert_int_equal(fill(store, false_limit, BLOCK, 1), 0);
@@ -767,9 +767,9 @@ TEST(too_small_a_size_does_not_put_saved_memory_into_the_image)
     closed = store->state;
     assert_int_equal(test_store_end(store), 0);
     test_store_start(store, &fixture->loop);
-    assert_ok(test_store_setup(store, fixture->folder, 16 * MIB, &closed));
+    assert_ok(test_store_setup(store, fixture->folder, SIZE / 4, &closed));
     test_store_greet(store);
-    assert_ok(test_store_run(store, closed, 2, 16 * MIB));
+    assert_ok(test_store_run(store, closed, 2, SIZE / 4));
     (void)memory_save(store);
     assert_block(store, false_limit, 1);
 }
