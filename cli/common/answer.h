@@ -38,7 +38,7 @@ void answer_set(struct value *object, const ProtobufCMessage *message,
                 const struct answer_rule *rules);
 
 /* For many messages of one kind: what the rules come to, worked out once. */
-enum { ANSWER_FIELD_COUNT_MAX = 96, ANSWER_KEY_SIZE = 64 };
+enum { ANSWER_FIELD_COUNT_MAX = 160, ANSWER_KEY_SIZE = 64 };
 struct answer_plan {
     unsigned step_count;
     struct answer_step {
