@@ -169,7 +169,7 @@ static error_t on_argument(int key, char *value, struct argp_state *state)
         option_check(state, "--bundle", call->bundle_path, arguments->command->takes_argument);
         option_check(state, "--yes", call->is_confirmed, arguments->command->takes_yes);
         return 0;
-    default:
+    default: /* argp's keys are no enum. */
         return ARGP_ERR_UNKNOWN;
     }
 }

@@ -127,7 +127,7 @@ static void trouble_report(struct service *service)
 {
     const struct client_failure *failure = &service->failure;
 
-    if (!is_stopping && strcmp(service->trouble ?: "", failure->code) != 0) {
+    if (!is_stopping && (!service->trouble || strcmp(service->trouble, failure->code) != 0)) {
         client_warn(&service->working, failure->code, "%s; it keeps trying%s%s", failure->text,
                     *failure->hint ? "; " : "", failure->hint);
     }
@@ -137,7 +137,7 @@ static void trouble_report(struct service *service)
 
 enum exit_code share_serve(struct share_call *call)
 {
-    struct service service = {.call = call, .working = call->client};
+    struct service service = {.call = call, .working = call->client, .failure.code = ""};
     OWN(share_answerer) struct share_answerer *answerer = NULL;
     struct client_context verbose;
     bool is_new;

@@ -314,7 +314,8 @@ static void evidence_send(const struct node_shares *shares, const struct round *
         log_event(LOG_WARNING, "share-no-evidence", "reason=\"%s\"", why);
         failure_send(shares, round, why);
     } else {
-        log_event(LOG_INFO, "share-quoted", "vms=%u", challenge->vms.count);
+        log_event(LOG_INFO, "share-quoted", "vms=%u nonce=%s", challenge->vms.count,
+                  hex_short(VIEW_OF_ARRAY(challenge->nonce)).text);
         uplink_send(shares->uplink, TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE, bytes_view(&message));
     }
 }

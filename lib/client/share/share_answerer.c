@@ -66,7 +66,6 @@ static void exchange_free(struct exchange *exchange)
     share_manifests_free(&exchange->manifests);
     free(exchange);
 }
-DEFINE_OWN_POINTER(exchange, exchange_free)
 
 /* Leaves a denial exactly if the check has failed. A check that succeeds may leave the objection of
  * one reference set behind. */
@@ -444,23 +443,19 @@ static enum exit_code answer_send(const struct exchange *exchange, struct view r
     return node_ask(exchange, ADMIN_REQUEST(share_answer, &answer), &response);
 }
 
-static enum exit_code node_answer(struct share_answerer *answerer, struct client_session *session,
-                                  const Tccp__WaitingNode *node, struct share_outcome *outcome)
+static enum exit_code exchange_run(struct exchange *exchange, struct share_outcome *outcome)
 {
-    OWN(exchange) struct exchange *exchange = calloc(1, sizeof *exchange);
+    const struct client_context *client = exchange->answerer->client;
+    struct client_session *session = exchange->session;
     OWN(bytes) struct bytes release = {0};
     enum exit_code result = EXIT_DONE;
     bool is_decided = false;
 
-    if (!exchange || node->ek_name.len > TPM_NAME_SIZE_MAX) {
-        return client_fail_status(answerer->client, "read what waits for a key share",
-                                  exchange ? STATUS_MALFORMED : STATUS_NO_MEMORY);
+    if (exchange->node->ek_name.len > TPM_NAME_SIZE_MAX) {
+        return client_fail_status(client, "read what waits for a key share", STATUS_MALFORMED);
     }
-    exchange->answerer = answerer;
-    exchange->session = session;
-    exchange->node = node;
-    CLIENT_TRY(share_state_locate(answerer->client, &session_anchor(session)->perimeter_id,
-                                  &exchange->state));
+    CLIENT_TRY(
+        share_state_locate(client, &session_anchor(session)->perimeter_id, &exchange->state));
     CLIENT_TRY(share_manifests_fetch(&exchange->state, session, &exchange->manifests));
     CLIENT_TRY(claims_open(exchange));
     CLIENT_TRY(node_judge(exchange, &is_decided));
@@ -479,6 +474,24 @@ static enum exit_code node_answer(struct share_answerer *answerer, struct client
 }
 
 /* --- what is waiting --- */
+
+static enum exit_code next_node_answer(struct share_answerer *answerer,
+                                       struct client_session *session,
+                                       struct share_outcome *outcome)
+{
+    struct exchange *exchange = calloc(1, sizeof *exchange);
+    enum exit_code result;
+
+    if (!exchange) {
+        return client_fail_status(answerer->client, "answer for a key share", STATUS_NO_MEMORY);
+    }
+    exchange->answerer = answerer;
+    exchange->session = session;
+    exchange->node = answerer->waiting->share_waiting->nodes[answerer->next_node++];
+    result = exchange_run(exchange, outcome);
+    exchange_free(exchange);
+    return result;
+}
 
 enum exit_code share_answerer_new(const struct client_context *client,
                                   struct share_answerer **ret_answerer)
@@ -537,9 +550,5 @@ enum exit_code share_answerer_step(struct share_answerer *answerer, struct clien
     if (!answerer->waiting) {
         CLIENT_TRY(waiting_fetch(answerer, session, wait_ms));
     }
-    if (!answerer->waiting) {
-        return EXIT_DONE;
-    }
-    return node_answer(answerer, session,
-                       answerer->waiting->share_waiting->nodes[answerer->next_node++], ret_outcome);
+    return answerer->waiting ? next_node_answer(answerer, session, ret_outcome) : EXIT_DONE;
 }

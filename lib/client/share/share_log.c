@@ -57,22 +57,26 @@ bool share_log_parse(char *line, const char *ret_fields[SHARE_LOG_FIELD_COUNT])
            is_number(ret_fields[SHARE_LOG_POLICY_NUMBER]);
 }
 
-/* A crash or a full disk may have left half a line, which must not damage the next one. */
-static bool last_line_end(int file, off_t size)
+/* The name of a new file is made durable before its first line is written. In an old one, a crash
+ * or a full disk may have left half a line, which must not damage the next. */
+static bool end_prepare(const struct share_state *state, int file, off_t size)
 {
-    char last = '\n';
+    char last;
 
-    if (size > 0 && pread(file, &last, 1, size - 1) != 1) {
-        return false;
+    if (size == 0) {
+        OWN(fd) int directory = open(state->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+        return directory >= 0 && fsync(directory) == 0;
     }
-    return last == '\n' || fd_write_all(file, view_string("\n"));
+    return pread(file, &last, 1, size - 1) == 1 &&
+           (last == '\n' || fd_write_all(file, view_string("\n")));
 }
 
 enum exit_code share_log_append(const struct share_state *state, const struct writer *lines,
                                 size_t size_max)
 {
     const struct share_path path = share_state_path(state, "log", NULL);
-    OWN(fd) int directory = -1, file = -1;
+    OWN(fd) int file = -1;
     struct stat info;
 
     CLIENT_TRY(client_check(state->client, "write the log of shares", lines->status));
@@ -86,10 +90,8 @@ enum exit_code share_log_append(const struct share_state *state, const struct wr
         return client_fail(state->client, EXIT_FAILED, "move it elsewhere",
                            "%s has reached %zu MiB", path.text, size_max >> 20);
     }
-    directory = open(state->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0 || !last_line_end(file, info.st_size) ||
-        !fd_write_all(file, (struct view){lines->data, lines->size}) || fdatasync(file) != 0 ||
-        fsync(directory) != 0) {
+    if (!end_prepare(state, file, info.st_size) ||
+        !fd_write_all(file, (struct view){lines->data, lines->size}) || fdatasync(file) != 0) {
         return client_fail_errno(state->client, "write", path.text);
     }
     return EXIT_DONE;

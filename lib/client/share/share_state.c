@@ -20,7 +20,7 @@ enum exit_code share_state_locate(const struct client_context *client,
                            "there is no directory for the state of key shares");
     }
     ret_state->client = client;
-    strcpy(ret_state->directory, path);
+    memcpy(ret_state->directory, path, strlen(path) + 1);
     return EXIT_DONE;
 }
 

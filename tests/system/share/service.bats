@@ -70,8 +70,9 @@ manifest_next() {
 }
 
 @test "programs that start at once create one key, and a lost key is replaced with a warning" {
-    local copy pids=() user=fresh state=$perimeter/fresh/.local/state/tccp/$(<id).share
+    local copy pids=() user=fresh
 
+    state=$perimeter/fresh/.local/state/tccp/$(<id).share
     for copy in 1 2 3 4 5 6; do
         share_tool --perimeter "$(<id)" key >"key$copy" 2>&1 &
         pids+=($!)
@@ -117,7 +118,7 @@ manifest_next() {
     customer_environment
     "${environment[@]}" "$(share_program)" 2>>"$run/share.log" 3>&- &
     pid=$!
-    guest_runs vault n1 || { kill $pid && false; }
+    guest_runs vault n1 || { kill $pid; false; }
     mv carol.key carol/.config/tccp/
     ss -Hlnp >listening
     cp "/proc/$pid/limits" limits
@@ -150,7 +151,7 @@ manifest_next() {
     for name in one two three; do
         guest_runs "$name" n1
     done
-    [ "$(grep -o 'share-quoted.*' "$run/n1.log" | tail -n +$((quotes + 1)))" = "share-quoted vms=3" ]
+    [ "$(grep -o 'share-quoted vms=[0-9]*' "$run/n1.log" | tail -n +$((quotes + 1)))" = "share-quoted vms=3" ]
     customer vm stop one two three --force --yes --wait
 }
 
@@ -280,10 +281,8 @@ manifest_next() {
 }
 
 @test "two copies outlast an outage of the coordinator, and one of them has only the key" {
-    local other=$perimeter/server/.local/state/tccp/$(<id).share
-
     share_tool key
-    install -D -m 600 "$state/key" "$other/key"
+    install -D -m 600 "$state/key" "server/.local/state/tccp/$(<id).share/key"
     process_end tc1
     service_start
     user=server service=second service_start --perimeter "$(<id)" --addr "$(perimeter_addresses | sed -n 2p)"

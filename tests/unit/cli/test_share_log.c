@@ -66,7 +66,7 @@ TEST(a_release_that_was_cut_anywhere_or_has_a_false_number_is_damaged)
         line[length] = '\0';
         assert_int_equal(share_log_parse(line, fields), length == strlen(whole));
     }
-    strcpy(line, whole);
+    memcpy(line, whole, strlen(whole) + 1);
     strstr(line, "\t12\t")[1] = '}';
     assert_false(share_log_parse(line, fields));
 }
