@@ -64,6 +64,15 @@ n1_logs() {
     eventually 60 n1 tc1 share -- n1_logged "$@"
 }
 
+# A reload replaces the agent at once. After so many kills, the launcher would wait for half a lease.
+n1_agent_replace() {
+    local registration
+
+    registration=$(perimeter_json .registration node get n1)
+    kill -HUP "$(process_pid n1)"
+    eventually 60 n1 tc1 -- node_registered_after n1 "$registration"
+}
+
 # lie_at_launch LIE VM EVENT [TEXT]: n1 answers the false order with this event. The VM is then started honestly.
 lie_at_launch() {
     printf %s "$1" >"plot/$2.lie"
@@ -83,7 +92,7 @@ restart_honestly() {
 lie_at_readoption() {
     launch "$2" --wait
     printf %s "$1" >"plot/$2.lie"
-    agent_restart n1
+    n1_agent_replace
     n1_logs "$3" "$2" "${4:-}"
     rm "plot/$2.lie"
     readopted "$2"
@@ -157,7 +166,7 @@ vault_withstands() {
     only_in_the_full_check
     launch "$vault" --wait
     launch "$plain" --wait
-    agent_restart n1
+    n1_agent_replace
     readopted "$vault"
     readopted "$plain"
     vault_withstands ticket-key no-key
