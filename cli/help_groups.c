@@ -34,7 +34,7 @@ static const struct group subjects[] = {
      {"network", "allow", "ssh-key", "user-data", "hostname", "tokens", "token-issuer"}},
     {"Protection",
      {"needs-host-profile", "needs-strict", "allow-ordinary-hosts", "share", "share-key",
-      "second-key"}},
+      "second-key", "dedicated"}},
     {"Placement and migration",
      {"node", "policy", "require", "spread", "may-migrate", "migrate", "max-pause", "may-suspend"}},
     {"Failures",

@@ -23,6 +23,7 @@ static const struct config_key keys[] = {
     {.name = "may-revert", .type = CONFIG_FLAG},
     {.name = "may-suspend", .type = CONFIG_FLAG},
     {.name = "needs-host-profile", .type = CONFIG_FLAG},
+    {.name = "dedicated", .type = CONFIG_FLAG},
     {.name = "on-unhealthy", .type = CONFIG_STRINGS},
     {.name = "tokens", .type = CONFIG_STRINGS},
     {.name = "token-issuer", .type = CONFIG_STRING},
@@ -286,6 +287,9 @@ static enum exit_code file_read(const struct spec_text *given, const char *path,
     if (config_has(file, "needs-host-profile")) {
         policy->needs_host_profile = config_flag(file, "needs-host-profile");
     }
+    if (config_has(file, "dedicated")) {
+        policy->dedicated = config_flag(file, "dedicated");
+    }
     policy->health.forbids_tracing = config_flag(file, "forbid-tracing");
     policy->health.counts_unknown = config_flag(file, "unknown-is-bad");
     return values_set(given, file, policy);
@@ -343,7 +347,8 @@ enum exit_code policy_read(const struct spec_text *given, const struct launch_po
     bool file_names_restart = false;
     struct fence_gaps gaps = {.after = !former, .on_quarantine = !former};
 
-    /* A copy keeps this protection under a new policy, unless that says otherwise. */
+    /* A copy keeps these protections under a new policy, unless that says otherwise. */
+    policy.dedicated = former && former->dedicated;
     policy.needs_host_profile = former && launch_policy_needs_closed_hosts(former);
     if (path) {
         CLI_TRY(file_read(given, path, &policy, &file_names_restart, &gaps));
@@ -361,7 +366,9 @@ enum exit_code policy_read(const struct spec_text *given, const struct launch_po
     policy.may_restart = restarts || (policy.may_restart && !stays_down);
     policy.may_revert |= spec_text_has(given, "may-revert");
     policy.may_suspend |= spec_text_has(given, "may-suspend");
-    if (policy.needs_host_profile || spec_text_has(given, "needs-host-profile")) {
+    policy.dedicated |= spec_text_has(given, "dedicated");
+    if (policy.needs_host_profile || policy.dedicated ||
+        spec_text_has(given, "needs-host-profile")) {
         policy.needs_host_profile = false; /* The ticket carries the trait instead (ADR 73). */
         policy.health.host_traits |= 1U << TRAIT_HOST_PROFILE;
     }

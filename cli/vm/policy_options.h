@@ -13,6 +13,7 @@
  *     may-revert = false
  *     may-suspend = true
  *     needs-host-profile = false
+ *     dedicated = false
  *     on-unhealthy = {"runtime-integrity=suspend", "cpu-availability=notify:3"}
  *     tokens = {"runtime-integrity"}
  *     token-issuer = "https://id.example.org"
@@ -85,6 +86,9 @@ bool policy_key_is_list(const char *key);
      "disk may have changed since"},                                                               \
     {"needs-host-profile", 0, NULL,                                                                \
      "use only closed nodes, and send nothing unless the members are closed too"},                 \
+    {"dedicated", 0, NULL,                                                                         \
+     "use only closed nodes that have run no other customer's VM since they booted, and keep "     \
+     "other customers off them; needs a quota, and is fixed at the launch"},                       \
     {"on-unhealthy", 0, "RULE",                                                                    \
      "respond to an unhealthy verdict: PROPERTY=notify, migrate, suspend or terminate; append "    \
      ":N to respond after N such verdicts in a row; repeatable"},                                  \

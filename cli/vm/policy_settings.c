@@ -127,6 +127,7 @@ static const struct policy_setting {
     {"may-revert", "may_revert", MEMBER(may_revert), 0, NULL},
     {"needs-host-profile", "needs_host_profile", MEMBER(needs_host_profile),
      1U << TRAIT_HOST_PROFILE, host_profile_value},
+    {"dedicated", "dedicated", MEMBER(dedicated), 0, NULL},
     {"on-unhealthy", "on_unhealthy", MEMBER(health.rule_count), 0, responses_value},
     {"tokens", "tokens", MEMBER(health.token_needs), 0, tokens_value},
     {"token-issuer", "token_issuer", MEMBER(token_issuer), 0, token_issuer_value},

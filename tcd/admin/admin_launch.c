@@ -282,6 +282,9 @@ static enum status words_check(const struct registry *registry, const char *name
     if (policy->private_network[0]) {
         TRY(level_check(registry, LEVEL_PRIVATE_NETWORKS, "--private needs", ret_refusal));
     }
+    if (policy->dedicated) {
+        TRY(level_check(registry, LEVEL_DEDICATED, "--dedicated needs", ret_refusal));
+    }
     if (policy->token_issuer[0]) {
         TRY(level_check(registry, LEVEL_TOKEN_ISSUER, "--token-issuer needs", ret_refusal));
     }

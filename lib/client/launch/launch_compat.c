@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum { RELEASE_0_2_LEVEL = 6, RELEASE_0_3_LEVEL = 7, RELEASE_0_4_LEVEL = 8 };
+enum { RELEASE_0_2_LEVEL = 6, RELEASE_0_3_LEVEL = 7, RELEASE_0_4_LEVEL = 8, RELEASE_0_5_LEVEL = 9 };
 
 static const char what[] = "launch the VM";
 
@@ -22,6 +22,10 @@ enum exit_code launch_compat_check(const struct launch_job *launch)
     }
     if (launch->spec.settings.policy.private_network[0]) {
         return session_require_level(launch->session, what, PRIVATE_LEVEL, "--private needs", hint);
+    }
+    if (launch->spec.settings.policy.dedicated) {
+        return session_require_level(launch->session, what, RELEASE_0_5_LEVEL, "--dedicated needs",
+                                     hint);
     }
     if (signed_option) {
         (void)snprintf(who_needs, sizeof who_needs, "--%s needs", signed_option->key);
@@ -89,7 +93,7 @@ enum exit_code launch_compat_fall_back(struct launch_job *launch, struct refusal
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const char *obstacle = first_format_obstacle(launch);
 
-    if (launch->spec.has_share) {
+    if (launch->spec.has_share || launch->spec.settings.policy.dedicated) {
         return client_refuse(launch->client, what, &refusal);
     }
     if (!health_policy_is_empty(&launch->spec.settings.policy.health) &&

@@ -82,6 +82,10 @@ static enum exit_code host_facts_resolve(struct launch_job *launch)
         is_strict || launch_policy_needs_closed_hosts(&launch->spec.settings.policy);
     struct launch_facts *facts = &launch->host_facts;
 
+    if (launch->request->allows_ordinary_hosts && launch->spec.settings.policy.dedicated) {
+        return client_fail_usage(launch->client,
+                                 "allow-ordinary-hosts and dedicated exclude each other");
+    }
     if (launch->request->allows_ordinary_hosts && is_required) {
         return client_fail_usage(launch->client, "allow-ordinary-hosts and %s exclude each other",
                                  is_strict ? "needs-strict" : "needs-host-profile");

@@ -43,6 +43,7 @@ enum guest_feature {
     FEATURE_SYNCED_SETUP = GUEST_VERSION_FIFTH,    /* cloud-init's setup survives a reset */
     FEATURE_KEY_SHARE = GUEST_VERSION_FIFTH,       /* The customer may hold a part of its key. */
     FEATURE_PRIVATE_NETWORK = GUEST_VERSION_FIFTH, /* It can join a private network. */
+    FEATURE_DEDICATED = GUEST_VERSION_FIFTH,       /* It can ask for a node without neighbours. */
 };
 
 static inline bool guest_format_has(unsigned version, enum guest_feature feature)

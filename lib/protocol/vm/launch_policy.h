@@ -48,6 +48,7 @@ enum on_quarantine {
  */
 #define POLICY_SETTING_LIST(X)                                                                     \
     X(uint64_t, after_ms, POLICY_AFTER_MS_MAX) /* D */                                             \
+    X(bool, dedicated, true)                   /* See lib/protocol/vm/tenancy.h. */                \
     X(bool, may_migrate, true)                                                                     \
     X(uint32_t, max_pause_ms, POLICY_PAUSE_MS_MAX) /* 0: the default */                            \
     X(bool, may_revert, true)                                                                      \
@@ -84,6 +85,9 @@ static inline const char *launch_policy_contradiction(const struct launch_policy
     if (policy->on_quarantine == ON_QUARANTINE_MIGRATE && !policy->may_migrate) {
         return "on_quarantine migrate needs may_migrate";
     }
+    if (policy->dedicated && !(policy->health.host_traits >> TRAIT_HOST_PROFILE & 1)) {
+        return "dedicated needs the host profile";
+    }
     if (policy->token_issuer[0] && !policy->health.token_needs) {
         return "token-issuer needs tokens";
     }
@@ -105,6 +109,9 @@ static inline const char *launch_policy_beyond_format(const struct launch_policy
     }
     if (policy->private_network[0] && !guest_format_has(version, FEATURE_PRIVATE_NETWORK)) {
         return "--private";
+    }
+    if (policy->dedicated && !guest_format_has(version, FEATURE_DEDICATED)) {
+        return "--dedicated";
     }
     return policy->may_suspend && !guest_format_has(version, FEATURE_SUSPEND) ? "--may-suspend"
                                                                               : NULL;

@@ -44,6 +44,10 @@ static enum status check_policy_step(const struct launch_policy *from,
                                      const struct launch_policy *to, bool by_second_owner,
                                      struct refusal *refusal)
 {
+    if (from->dedicated != to->dedicated) {
+        return refuse(refusal, REFUSAL_POLICY_CHANGE,
+                      "whether a VM is dedicated is fixed at its launch");
+    }
     if (launch_policy_needs_closed_hosts(from) != launch_policy_needs_closed_hosts(to) ||
         (to->needs_host_profile && !from->needs_host_profile)) {
         return refuse(refusal, REFUSAL_POLICY_CHANGE,

@@ -336,6 +336,7 @@ static const struct later {
           [195 /* may_suspend */] = 7,
           [520 /* spread */] = 8,
           [1000 /* private_network */] = 9,
+          [1030 /* dedicated */] = 9,
           [470 /* token_issuer */] = 8),
     LATER(health_policy, [7 /* token_needs */] = 7),
     LATER(health_resumed, [120 /* grace_ms */] = 7),

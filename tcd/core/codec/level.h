@@ -76,6 +76,7 @@ enum {
     LEVEL_KEY_SHARES = 9,     /* a customer holds a part of a VM's key */
     LEVEL_RETRIES = 9,        /* an automatic restart that has failed is tried again */
     LEVEL_PRIVATE_NETWORKS = 9, /* VMs join private networks */
+    LEVEL_DEDICATED = 9,        /* nodes are reserved for one customer */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

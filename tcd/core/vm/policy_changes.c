@@ -46,6 +46,9 @@ static enum status check_rights(const struct registry *registry, const struct vm
         launch_policy_needs_closed_hosts(&vm->policy)) {
         return refuse(ret_refusal, REFUSAL_POLICY_CHANGE, "the host profile is fixed at launch");
     }
+    if (change->policy.dedicated != vm->policy.dedicated) {
+        return refuse(ret_refusal, REFUSAL_POLICY_CHANGE, "--dedicated is fixed at launch");
+    }
     if (vm->has_changed_boot_data && !change->has_boot_data) {
         return refuse(ret_refusal, REFUSAL_POLICY_CHANGE,
                       "it would bring back the SSH keys and the user data of the launch");

@@ -146,6 +146,7 @@ enum status rekey_check_launch(const struct registry *registry, const struct com
     }
     if ((launch_policy_needs_closed_hosts(&old->policy) &&
          !launch_policy_needs_closed_hosts(&launch->launch_authorized.policy)) ||
+        (old->policy.dedicated && !launch->launch_authorized.policy.dedicated) ||
         (old->disk.is_strict && !launch->launch_authorized.is_strict)) {
         return refuse(ret_refusal, REFUSAL_NOT_CLOSED, "the successor would be less protected");
     }
