@@ -1,6 +1,6 @@
 /*
- * Decides whether a node gets a VM's share (docs/internals/share-protocol.md). tccp-share and tccpctl
- * both use it. It does no I/O. Invariants:
+ * Decides whether a node gets a VM's share (docs/internals/share-protocol.md). tccp-share and
+ * tccpctl both use it. It does no I/O. Invariants:
  *
  * - SHARE-2: A share is released only to a listed and certified EK, whose restricted AK has quoted
  *   this round's nonce and the key to which the share is sealed. The round's own appraisal must
