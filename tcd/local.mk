@@ -179,6 +179,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/reconcile/share/share_relay.c %D%/reconcile/share/share_relay.h \
 	%D%/reconcile/share/share_services.c %D%/reconcile/share/share_services.h \
 	%D%/reconcile/share/share_waits.c %D%/reconcile/share/share_waits.h \
+	%D%/reconcile/token/peer_lists.c %D%/reconcile/token/peer_lists.h \
 	%D%/reconcile/token/token_issuer.c %D%/reconcile/token/token_issuer.h \
 	%D%/reconcile/token/token_rules.c %D%/reconcile/token/token_rules.h \
 	%D%/reconcile/vm/firewall_records.c %D%/reconcile/vm/firewall_records.h \

@@ -270,6 +270,8 @@ enum refusal_cause {
       "`tccpctl network list` shows the available networks")                                       \
     X(NETWORK_FULL, "network-full", FAILED, ASKER, "the network has no address left",              \
       "delete a VM that is on it, or use another network")                                         \
+    X(PRIVATE_NETWORK, "private-network", FAILED, ASKER,                                           \
+      "the VM cannot be in that private network", "")                                              \
     X(NETWORK_IN_USE, "network-in-use", FAILED, ASKER, "VMs have NICs on the network",             \
       "`tccpctl vm list -o wide` shows them; they have to be deleted first")                       \
     X(CARD, "card", FAILED, ASKER, "the node cannot create the VM's NIC",                          \

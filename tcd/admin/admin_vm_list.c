@@ -15,6 +15,7 @@
 #include "tcd/core/disk/backup_retention.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/index.h"
+#include "tcd/core/net/private_networks.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rescue_run.h"
@@ -35,6 +36,9 @@
 struct card_item {
     Tccp__CardStatus message; /* first */
     struct ip_text mac, addresses[FAMILY_COUNT];
+    /* These are used only for the first NIC of a member of a private network. */
+    struct ip_text private_address;
+    struct private_name private_name;
 };
 
 static void fill_card(struct card_item *item, const struct vm_card *card)
@@ -47,6 +51,21 @@ static void fill_card(struct card_item *item, const struct vm_card *card)
     item->message.mac = item->mac.text;
     item->message.address = item->addresses[FAMILY_IP4].text;
     item->message.address6 = item->addresses[FAMILY_IP6].text;
+}
+
+static void fill_private_network(const struct registry *registry, Tccp__VmStatus *item,
+                                 const struct vm *vm, struct card_item *first)
+{
+    const struct ip_address address = private_address_of(&vm->guest.cards[0].addresses[FAMILY_IP4]);
+
+    first->private_address = ip_address_show(&address);
+    first->private_name = private_name_of(vm->name.text);
+    item->private_network = protobuf_string(vm->policy.private_network);
+    item->private_address = first->private_address.text;
+    item->private_name = first->private_name.text;
+    item->private_condition =
+        protobuf_string(private_condition_name(private_condition_of(registry, vm)));
+    item->private_peer_count = private_peer_count(registry, vm);
 }
 
 /* Released clients know no state for it, and treat a suspended VM rightly as a stopped one. */
@@ -75,6 +94,9 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
     item->cards = (Tccp__CardStatus **)cards;
     for (; item->n_cards < guest->card_count; item->n_cards++) {
         fill_card(cards[item->n_cards], &guest->cards[item->n_cards]);
+    }
+    if (private_is_member(vm)) {
+        fill_private_network(admin_registry(session->admin), item, vm, cards[0]);
     }
     item->suspension = protobuf_string(suspension_word(vm));
     item->may_suspend =
@@ -322,6 +344,7 @@ static size_t size_of(const Tccp__VmStatus *item)
     enum {
         REST_SIZE_MAX = 720,
         CARD_SIZE_MAX = 160,
+        PRIVATE_NETWORK_SIZE_MAX = 192,
         ACTION_SIZE_MAX = 160,
         DISK_NAME_SIZE_MAX = 96,
         DISK_PART_SIZE_MAX = 1536,
@@ -336,7 +359,7 @@ static size_t size_of(const Tccp__VmStatus *item)
         item->owner_table.len + item->owner_list.len + item->n_owner_names * DISK_NAME_SIZE_MAX +
         item->rescue_image.len + item->signed_labels.len + item->former_owners.len +
         item->share_service.len + strlen(item->share_waiting_node) + strlen(item->share_denial) +
-        strlen(item->share_denial_detail);
+        (*item->private_network ? PRIVATE_NETWORK_SIZE_MAX : 0) + strlen(item->share_denial_detail);
 
     for (size_t i = 0; item->disk && i <= item->n_second_disks; i++) {
         const Tccp__LastingDisk *disk = i == 0 ? item->disk : item->second_disks[i - 1];

@@ -7,6 +7,7 @@
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/rescue_boot.h"
 #include "tcd/core/cause.h"
+#include "tcd/core/net/private_networks.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
@@ -269,7 +270,15 @@ void admin_vm_rekey(struct admin_call *call)
                                      .keeps_files = request->keep_files,
                                      .origin = protobuf_view(request->origin),
                                      .heritage = protobuf_view(request->heritage)}};
+    const struct digest *caller = &call->session->key_id;
+    struct refusal refusal;
 
+    if (vm && request->step == REKEY_BEGIN && vm_is_owned_by(vm, caller) &&
+        private_check_rekey(admin_registry(call->session->admin), vm, caller, request->gives_share,
+                            &refusal) != STATUS_OK) {
+        admin_refuse_with(call, refusal.code, "%s", refusal.detail);
+        return;
+    }
     /* An id of another size counts as none, which the state compares with its own. */
     (void)!digest_of_view(protobuf_view(request->successor), &command.vm.successor);
     if (vm && grace_is_possible(call, request->grace_ms)) {

@@ -40,6 +40,8 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/vm/rollback_marks.c %D%/vm/rollback_marks.h \
 	%D%/vm/shutdowns.c %D%/vm/shutdowns.h \
 	%D%/vm/spread.c %D%/vm/spread.h \
+	%D%/vm/vm_groups.c %D%/vm/vm_groups.h \
+	%D%/net/private_networks.c %D%/net/private_networks.h \
 	%D%/vm/suspension.c %D%/vm/suspension.h \
 	%D%/health/health.c %D%/health/health.h \
 	%D%/codec/layout.c %D%/codec/layout.h %D%/codec/layout_rows.h \

@@ -44,8 +44,8 @@
 #include "tcd/core/vm/policy_changes.h"
 #include "tcd/core/vm/rekeys.h"
 #include "tcd/core/vm/shutdowns.h"
-#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
+#include "tcd/core/vm/vm_groups.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -174,7 +174,7 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP6], struct vm_card, addresses[FAMILY_IP6]);
     TABLE_INIT(&registry->accounts, struct account, customer);
     TABLE_INIT(&registry->vm_names, struct name_use, key);
-    spread_index_init(registry);
+    vm_groups_init(registry);
     TABLE_INIT(&registry->disks, struct disk, id);
     TABLE_INIT(&registry->second_disks, struct disk, id);
     table_init(&registry->second_disks_by_name, sizeof(struct owned_name),
@@ -241,7 +241,7 @@ void registry_free(struct registry *registry)
     table_free_with(&registry->quotas, free);
     table_free_with(&registry->accounts, free);
     table_free_with(&registry->vm_names, free);
-    table_free_with(&registry->spread_groups, spread_group_free);
+    vm_groups_free(registry);
     table_free_with(&registry->members, free);
     table_free_with(&registry->users, free);
     table_free_with(&registry->nodes, free_node);

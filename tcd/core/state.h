@@ -45,7 +45,7 @@ struct registry {
     /* Follows from the VMs and the second disks. */
     struct table cards_by_mac, cards_by_address[FAMILY_COUNT];
     struct table disks; /* of both kinds, by id */
-    struct table accounts, vm_names, spread_groups, second_disks_by_name;
+    struct table accounts, vm_names, vm_groups, second_disks_by_name;
     uint64_t request_excess_size, last_words_size, disk_snapshot_count;
     struct registry_index *index;
 

@@ -1,6 +1,7 @@
 #include "tcd/keys/authority.h"
 
 #include "lib/appliance/volume.h"
+#include "lib/crypto/curve25519.h"
 #include "lib/crypto/jwt.h"
 #include "lib/crypto/kdf.h"
 #include "lib/crypto/sign.h"
@@ -81,6 +82,16 @@ enum status authority_vtpm_secret(const struct authority *authority, const struc
 
     canonical_digest(&purpose, vm);
     return material_derive(authority, &purpose, VTPM_SECRET_SIZE, ret_secret);
+}
+
+enum status authority_peer_key(const struct authority *authority, const struct digest *vm,
+                               uint64_t start_generation, struct secret *ret_key)
+{
+    struct canonical purpose = canonical_begin("tccp-peer-key", &authority->scope);
+
+    canonical_digest(&purpose, vm);
+    canonical_number(&purpose, start_generation);
+    return material_derive(authority, &purpose, CURVE25519_SIZE, ret_key);
 }
 
 /* Every way to an authority ends here. */

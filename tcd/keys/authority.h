@@ -127,6 +127,10 @@ WARN_UNUSED enum status authority_state_key(const struct authority *authority, s
 /* The secret of the vTPM of a VM that was launched in this epoch (lib/protocol/vm/vtpm.h). */
 WARN_UNUSED enum status authority_vtpm_secret(const struct authority *authority,
                                               const struct digest *vm, struct secret *ret_secret);
+/* The WireGuard key with which one run of a VM takes part in its private network. */
+WARN_UNUSED enum status authority_peer_key(const struct authority *authority,
+                                           const struct digest *vm, uint64_t start_generation,
+                                           struct secret *ret_key);
 
 /* Seals the seed to a member's tk_kem (a point). Only for a member that was appraised, or for the
  * endorsed tc_kem of a later epoch. aad names the occasion. entropy: fresh, HPKE_ENTROPY_SIZE

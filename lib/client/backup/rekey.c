@@ -267,7 +267,9 @@ static enum exit_code hand_over(struct rekey *rekey)
     entropy_fill(suffix, sizeof suffix);
     CLIENT_TRY(image_prefix_choose(rekey, prefix));
     CLIENT_TRY(path_extend(client, prefix, hex_short(VIEW_OF_ARRAY(suffix)).text, path));
-    CLIENT_TRY(step_send(rekey, (Tccp__VmRekey){.step = REKEY_BEGIN, .grace_ms = rekey->grace_ms}));
+    CLIENT_TRY(step_send(rekey, (Tccp__VmRekey){.step = REKEY_BEGIN,
+                                                .grace_ms = rekey->grace_ms,
+                                                .gives_share = rekey_gives_share(rekey)}));
     client_note(client, "stopping %s ...", rekey->old.name);
     CLIENT_TRY(vm_stop(rekey, rekey->old.id));
     CLIENT_TRY(vm_reload(rekey->session, rekey->old.id, &rekey->old));

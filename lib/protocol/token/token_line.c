@@ -18,6 +18,7 @@ const char *token_decision_name(enum token_decision decision)
         [TOKEN_NODE_NOT_GOOD] = "node-not-good",
         [TOKEN_NOT_RUNNING] = "not-running",
         [TOKEN_NO_LEADER] = "no-leader",
+        [TOKEN_NOT_READY] = "not-ready",
     };
 
     return names[decision];

@@ -40,6 +40,7 @@ enum token_decision {
     TOKEN_NODE_NOT_GOOD,
     TOKEN_NOT_RUNNING,
     TOKEN_NO_LEADER,
+    TOKEN_NOT_READY, /* only for a list of peers */
 };
 /* The REASON of a refusal. Guests rely on these names. */
 const char *token_decision_name(enum token_decision decision);

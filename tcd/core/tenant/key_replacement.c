@@ -8,7 +8,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/users.h"
-#include "tcd/core/vm/spread.h"
+#include "tcd/core/vm/vm_groups.h"
 
 #include <stdlib.h>
 
@@ -61,12 +61,12 @@ static void vm_move(struct registry *registry, struct vm *vm, const struct diges
         account_add_tombstone(registry, new_key, TOMBSTONE_VM);
     } else {
         account_remove(registry, vm);
-        spread_remove(registry, vm);
+        vm_groups_remove(registry, vm);
     }
     vm->customer = vm->disk.customer = *new_key;
     vm->launch_key = digest_equal(&launch_key, new_key) ? (struct digest){{0}} : launch_key;
     if (!is_deleted) {
-        spread_add(registry, vm);
+        vm_groups_add(registry, vm);
         account_add(registry, vm);
     }
     digest_touch_vm(registry, vm);

@@ -2,6 +2,7 @@
 
 #include "tcd/core/audit.h"
 #include "tcd/core/net/networks.h"
+#include "tcd/core/net/private_networks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/guests.h"
@@ -125,6 +126,7 @@ static enum status check_change(const struct registry *registry, const struct vm
     TRY(cards_check(registry, &plan->added, &command->actor, ret_refusal));
     TRY(cards_check(registry, &plan->added, &vm->customer, ret_refusal));
     TRY(check_networks(registry, vm, plan, ret_refusal));
+    TRY(private_check_change(registry, vm, &command->policy_changed, ret_refusal));
     return check_nodes(registry, vm, command->policy_changed.has_boot_data, ret_refusal);
 }
 
@@ -139,7 +141,7 @@ enum refusal_code vm_change_policy(struct registry *registry, const struct comma
         return state_refuse_as(registry, &refusal);
     }
     account_remove(registry, vm);
-    spread_remove(registry, vm);
+    vm_groups_remove(registry, vm);
     vm->name = change->name;
     vm->policy = change->policy;
     vm->policy_number = change->number;
@@ -148,7 +150,7 @@ enum refusal_code vm_change_policy(struct registry *registry, const struct comma
     bytes_free(&vm->policy_change);
     vm->policy_change = state_copy(change->signed_change);
     cards_replace(registry, &plan, &vm->guest);
-    spread_add(registry, vm);
+    vm_groups_add(registry, vm);
     account_add(registry, vm);
     vm_note_aside(registry, vm);
     audit_number(registry, "policy-number", vm->policy_number);

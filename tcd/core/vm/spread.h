@@ -1,9 +1,8 @@
 /*
- * Spread groups: a customer's VMs whose policies name the same group. Invariants:
+ * Spread groups: a customer's VMs whose policies name the same group. Invariant:
  *
  * - No VM is placed on a node that another VM of its group holds. A VM holds the node on which it
  *   runs, both nodes of its migration, and the node of its local disk even while it is stopped.
- * - The index follows from the VMs, and is not stored.
  */
 #ifndef TCCP_CORE_SPREAD_H
 #define TCCP_CORE_SPREAD_H
@@ -21,13 +20,5 @@ bool spread_holds_node(const struct registry *registry, const struct digest *cus
 WARN_UNUSED enum status spread_check_room(const struct registry *registry,
                                           const struct digest *customer, const char *group,
                                           struct refusal *ret_refusal);
-
-/* --- internal to the core --- */
-
-void spread_index_init(struct registry *registry);
-void spread_group_free(void *item);
-/* Around every change of a VM's group. */
-void spread_add(struct registry *registry, const struct vm *vm);
-void spread_remove(struct registry *registry, const struct vm *vm);
 
 #endif

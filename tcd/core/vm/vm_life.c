@@ -19,6 +19,7 @@
 #include "tcd/core/health/responses.h"
 #include "tcd/core/index.h"
 #include "tcd/core/net/networks.h"
+#include "tcd/core/net/private_networks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
@@ -90,6 +91,7 @@ enum status vm_check_admission(const struct registry *registry, const struct com
     } else {
         TRY(rekey_check_launch(registry, launch, ret_refusal));
     }
+    TRY(private_check_launch(registry, launch, ret_refusal));
     TRY(second_disks_check_launch(registry, launch, ret_refusal));
     return quota_check_launch(registry, launch, ret_refusal);
 }

@@ -19,8 +19,8 @@
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/restarts.h"
 #include "tcd/core/vm/shutdowns.h"
-#include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
+#include "tcd/core/vm/vm_groups.h"
 
 #include <stdlib.h>
 
@@ -348,7 +348,7 @@ static void count_owner(struct registry *registry, const struct vm *vm, enum cou
     count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
     disk_count_files(registry, &vm->disk, vm->owner.node, change);
     (change == ADDED ? account_add : account_remove)(registry, vm);
-    (change == ADDED ? spread_add : spread_remove)(registry, vm);
+    (change == ADDED ? vm_groups_add : vm_groups_remove)(registry, vm);
 }
 
 void vm_uncount(struct registry *registry, const struct vm *vm)

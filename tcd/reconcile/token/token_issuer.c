@@ -4,6 +4,7 @@
 #include "lib/base/table.h"
 #include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
+#include "tcd/reconcile/token/peer_lists.h"
 #include "tcd/reconcile/token/token_rules.h"
 
 #include <stdlib.h>
@@ -25,6 +26,7 @@ struct token_issuer {
     const struct consensus *consensus;
     const struct keyring *keyring;
     struct node_link nodes;
+    struct peer_lists *peers;
 
     STAILQ_HEAD(, token_job) queue;
     struct table queued; /* the same jobs by their VM */
@@ -44,6 +46,7 @@ struct token_issuer *token_issuer_new(const struct consensus *consensus,
 
     ASSERT(issuer);
     *issuer = (struct token_issuer){.consensus = consensus, .keyring = keyring, .nodes = nodes};
+    issuer->peers = peer_lists_new();
     STAILQ_INIT(&issuer->queue);
     TABLE_INIT(&issuer->queued, struct token_job, vm);
     return issuer;
@@ -70,6 +73,7 @@ void token_issuer_free(struct token_issuer *issuer)
         free(issuer->batch[i]);
     }
     table_free(&issuer->queued);
+    peer_lists_free(issuer->peers);
     free(issuer);
 }
 
@@ -77,16 +81,18 @@ static void reply(struct token_issuer *issuer, const struct token_job *job,
                   enum token_decision decision, const char *token)
 {
     Tccp__TokenReply message = TCCP__TOKEN_REPLY__INIT;
-    OWN(bytes) struct bytes bytes = {0};
+    OWN(wiped_bytes) struct bytes bytes = {0};
 
-    issuer->issued_count += decision == TOKEN_GRANTED;
-    issuer->refused_count += decision != TOKEN_GRANTED;
+    if (!token_request_is_for_peers(&job->request)) {
+        issuer->issued_count += decision == TOKEN_GRANTED;
+        issuer->refused_count += decision != TOKEN_GRANTED;
+    }
     message.vm = protobuf_data(digest_view(&job->vm));
     message.id = protobuf_string(job->request.id);
     message.token = protobuf_string(token);
     message.reason = protobuf_string(token_decision_name(decision));
     if (node_link_queued_size(&issuer->nodes, job->registration) < BACKLOG_SIZE_MAX &&
-        protobuf_pack(&message.base, TOKEN_MESSAGE_SIZE_MAX, &bytes) == STATUS_OK) {
+        protobuf_pack(&message.base, TOKEN_REPLY_SIZE_MAX, &bytes) == STATUS_OK) {
         (void)!node_link_send(&issuer->nodes, job->registration,
                               TCCP__NODE_MESSAGE_KIND__TOKEN_REPLY, bytes_view(&bytes));
     }
@@ -95,11 +101,36 @@ static void reply(struct token_issuer *issuer, const struct token_job *job,
 static enum token_decision decide(const struct token_issuer *issuer, const struct token_job *job)
 {
     const struct registry *registry = consensus_registry(issuer->consensus);
+    const struct vm *vm = registry_vm(registry, &job->vm);
 
-    return consensus_leads(issuer->consensus)
-               ? token_decide(registry, registry_vm(registry, &job->vm), job->registration,
-                              time_wall_s())
-               : TOKEN_NO_LEADER;
+    if (!consensus_leads(issuer->consensus)) {
+        return TOKEN_NO_LEADER;
+    }
+    return token_request_is_for_peers(&job->request)
+               ? peer_list_decide(registry, vm, job->registration)
+               : token_decide(registry, vm, job->registration, time_wall_s());
+}
+
+/* Answers a granted request for peers. Returns false if that has to wait for a barrier. */
+static bool peers_reply(struct token_issuer *issuer, const struct token_job *job, bool is_confirmed)
+{
+    const struct registry *registry = consensus_registry(issuer->consensus);
+    const struct authority *authority = issuer->keyring->authority;
+    const struct vm *vm = registry_vm(registry, &job->vm);
+    const struct peer_list *list = peer_lists_get(issuer->peers, registry, authority, vm,
+                                                  consensus_now(issuer->consensus).steady_s);
+    OWN(wiped_bytes) struct bytes text = {0};
+
+    if (list && strcmp(peer_list_version(list), job->request.nonce) == 0) {
+        reply(issuer, job, TOKEN_GRANTED, peer_list_version(list));
+    } else if (list && !is_confirmed) {
+        return false;
+    } else if (list && peer_list_print(list, authority, vm, &text) == STATUS_OK) {
+        reply(issuer, job, TOKEN_GRANTED, (const char *)text.data);
+    } else {
+        reply(issuer, job, TOKEN_NOT_READY, "");
+    }
+    return true;
 }
 
 /* No token outlasts the endorsement of the key that signs it. */
@@ -128,17 +159,28 @@ static enum status sign(const struct token_issuer *issuer, const struct token_jo
     return authority_sign_token(authority, bytes_view(&json), ret_token);
 }
 
+static void job_finish(struct token_issuer *issuer, const struct token_job *job,
+                       enum token_decision decision)
+{
+    OWN(bytes) struct bytes token = {0};
+
+    if (decision != TOKEN_GRANTED) {
+        reply(issuer, job, decision, "");
+    } else if (token_request_is_for_peers(&job->request)) {
+        (void)peers_reply(issuer, job, true);
+    } else if (sign(issuer, job, &token) == STATUS_OK) {
+        reply(issuer, job, TOKEN_GRANTED, (const char *)token.data);
+    } else {
+        reply(issuer, job, TOKEN_NO_LEADER, "");
+    }
+}
+
 static void batch_finish(struct token_issuer *issuer, bool is_confirmed)
 {
     for (size_t i = 0; i < issuer->batch_count; i++) {
         struct token_job *job = issuer->batch[i];
-        enum token_decision decision = is_confirmed ? decide(issuer, job) : TOKEN_NO_LEADER;
-        OWN(bytes) struct bytes token = {0};
 
-        if (decision == TOKEN_GRANTED && sign(issuer, job, &token) != STATUS_OK) {
-            decision = TOKEN_NO_LEADER;
-        }
-        reply(issuer, job, decision, token.data ? (const char *)token.data : "");
+        job_finish(issuer, job, is_confirmed ? decide(issuer, job) : TOKEN_NO_LEADER);
         free(job);
     }
     issuer->batch_count = 0;
@@ -203,6 +245,9 @@ void token_issuer_request(struct token_issuer *issuer, uint64_t registration, st
     /* A refusal needs no barrier, and a node must not displace the requests of another's VMs. */
     if (decision != TOKEN_GRANTED) {
         reply(issuer, &job, decision, "");
+        return;
+    }
+    if (token_request_is_for_peers(&job.request) && peers_reply(issuer, &job, false)) {
         return;
     }
     enqueue(issuer, &job);

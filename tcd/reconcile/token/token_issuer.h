@@ -8,6 +8,9 @@
  * - A request causes no command and no health check. An intruder could otherwise restore the
  *   kernel, have it checked, and change it again.
  * - A VM has at most one request in the queue, and one turn signs at most one batch.
+ *
+ * Requests for the peers of a private network (peer_lists.h) take the same way, so a deposed leader
+ * gives out neither a key nor an old list. Only the answer "unchanged" needs no barrier.
  */
 #ifndef TCCP_TCD_TOKEN_ISSUER_H
 #define TCCP_TCD_TOKEN_ISSUER_H
