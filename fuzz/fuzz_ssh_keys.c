@@ -11,7 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct refusal refusal;
 
     if (ssh_keys_parse((struct view){data, size}, &lines, &refusal) == STATUS_OK) {
-        ASSERT(boot_data_build(&(struct boot_data){view_string("a"), {lines.data, lines.size}, {0}},
+        ASSERT(boot_data_build(&(struct boot_data){.host_name = view_string("a"),
+                                                   .ssh_keys = {lines.data, lines.size}},
                                &boot_data) == STATUS_OK);
     }
     return 0;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FORMAT = 1, LABEL_LENGTH_MAX = 63 };
+enum { FORMAT_PLAIN = 1, FORMAT_WITH_KEY = 2, LABEL_LENGTH_MAX = 63 };
 
 bool host_name_is_valid(struct view name)
 {
@@ -37,8 +37,25 @@ static bool are_lines(struct view text)
     return before == '\n';
 }
 
+static bool is_preshared_key(struct view key)
+{
+    uint8_t bits = 0;
+
+    for (size_t i = 0; i < key.size; i++) {
+        bits |= key.data[i];
+    }
+    return key.size == BOOT_PRESHARED_KEY_SIZE && bits != 0;
+}
+
 static bool is_good(const struct boot_data *data)
 {
+    const size_t size = 7 + data->host_name.size + data->ssh_keys.size + data->user_data.size +
+                        data->preshared_key.size;
+
+    if (size > BOOT_DATA_SIZE_MAX ||
+        (data->preshared_key.size > 0 && !is_preshared_key(data->preshared_key))) {
+        return false;
+    }
     return host_name_is_valid(data->host_name) && data->ssh_keys.size <= BOOT_SSH_KEYS_SIZE_MAX &&
            are_lines(data->ssh_keys) && data->user_data.size <= BOOT_USER_DATA_SIZE_MAX;
 }
@@ -56,7 +73,7 @@ enum status boot_data_build(const struct boot_data *data, struct bytes *ret_byte
     if (!bytes.data) {
         return STATUS_NO_MEMORY;
     }
-    bytes.data[bytes.size++] = FORMAT;
+    bytes.data[bytes.size++] = data->preshared_key.size > 0 ? FORMAT_WITH_KEY : FORMAT_PLAIN;
     for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
         bytes.data[bytes.size++] = (uint8_t)(parts[i].size >> 8);
         bytes.data[bytes.size++] = (uint8_t)parts[i].size;
@@ -65,6 +82,10 @@ enum status boot_data_build(const struct boot_data *data, struct bytes *ret_byte
         }
         bytes.size += parts[i].size;
     }
+    if (data->preshared_key.size > 0) {
+        memcpy(bytes.data + bytes.size, data->preshared_key.data, data->preshared_key.size);
+        bytes.size += data->preshared_key.size;
+    }
     *ret_bytes = bytes;
     return STATUS_OK;
 }
@@ -72,12 +93,16 @@ enum status boot_data_build(const struct boot_data *data, struct bytes *ret_byte
 enum status boot_data_parse(struct view bytes, struct boot_data *ret_data)
 {
     struct reader reader = reader_of(bytes);
-    struct boot_data data;
+    const uint8_t format = reader_u8(&reader);
+    struct boot_data data = {0};
 
-    reader_require(&reader, reader_u8(&reader) == FORMAT);
+    reader_require(&reader, format == FORMAT_PLAIN || format == FORMAT_WITH_KEY);
     data.host_name = reader_sized16(&reader, UINT16_MAX);
     data.ssh_keys = reader_sized16(&reader, UINT16_MAX);
     data.user_data = reader_sized16(&reader, UINT16_MAX);
+    if (format == FORMAT_WITH_KEY) {
+        data.preshared_key = reader_view(&reader, BOOT_PRESHARED_KEY_SIZE);
+    }
     if (!reader_done(&reader) || !is_good(&data)) {
         return STATUS_MALFORMED;
     }

@@ -2,6 +2,7 @@
  * What an owner tells the guest's cloud-init. Plain bytes, so that no parser makes copies:
  *
  *     format (u8) = 1 | host name | SSH keys | user data        each behind its size (u16)
+ *     format (u8) = 2 | the same | preshared key                for a private network
  */
 #ifndef TCCP_PROTOCOL_BOOT_DATA_H
 #define TCCP_PROTOCOL_BOOT_DATA_H
@@ -12,6 +13,8 @@ enum {
     HOST_NAME_LENGTH_MAX = 253,
     BOOT_SSH_KEYS_SIZE_MAX = 8 * 1024,
     BOOT_USER_DATA_SIZE_MAX = 16 * 1024,
+    BOOT_PRESHARED_KEY_SIZE = 32,
+    /* Older members enforce this limit too, so a preshared key has to fit into it. */
     BOOT_DATA_SIZE_MAX =
         7 + HOST_NAME_LENGTH_MAX + BOOT_SSH_KEYS_SIZE_MAX + BOOT_USER_DATA_SIZE_MAX,
 };
@@ -20,6 +23,9 @@ struct boot_data {
     struct view host_name;
     struct view ssh_keys;  /* lines of printable ASCII, each with its line feed; may be empty */
     struct view user_data; /* any bytes; may be empty */
+    /* WireGuard's key for all peers. It is empty, or BOOT_PRESHARED_KEY_SIZE bytes that are not all
+     * zero, since WireGuard takes zeroes to mean that there is no key. */
+    struct view preshared_key;
 };
 
 /* Labels of 1 to 63 letters, digits and inner hyphens, with dots between them (RFC 1123). */

@@ -19,8 +19,9 @@ static enum status build(const char *host_name, const char *ssh_keys)
 {
     OWN(bytes) struct bytes bytes = {0};
 
-    return boot_data_build(&(struct boot_data){view_string(host_name), view_string(ssh_keys), {0}},
-                           &bytes);
+    return boot_data_build(
+        &(struct boot_data){.host_name = view_string(host_name), .ssh_keys = view_string(ssh_keys)},
+        &bytes);
 }
 
 TEST(a_name_or_key_that_could_become_yaml_is_refused)
@@ -38,6 +39,26 @@ TEST(a_name_or_key_that_could_become_yaml_is_refused)
     assert_ok(boot_data_parse((struct view){(const uint8_t *)"\1\0\1a\0\0\0\0", 8}, &data));
     assert_status(boot_data_parse((struct view){(const uint8_t *)"\1\0\1\"\0\0\0\0", 8}, &data),
                   STATUS_MALFORMED);
+}
+
+TEST(a_preshared_key_is_whole_and_not_zero)
+{
+    static const uint8_t zeroes[BOOT_PRESHARED_KEY_SIZE];
+    struct boot_data data = {.host_name = view_string("a"), .preshared_key = VIEW_OF_ARRAY(zeroes)};
+    OWN(bytes) struct bytes bytes = {0};
+    struct boot_data parsed;
+
+    assert_status(boot_data_build(&data, &bytes), STATUS_MALFORMED);
+    data.preshared_key = (struct view){vm_key, sizeof vm_key - 1};
+    assert_status(boot_data_build(&data, &bytes), STATUS_MALFORMED);
+    data.preshared_key = VIEW_OF_ARRAY(vm_key);
+    assert_ok(boot_data_build(&data, &bytes));
+    assert_ok(boot_data_parse(bytes_view(&bytes), &parsed));
+    assert_true(view_equal(parsed.preshared_key, data.preshared_key));
+    assert_status(boot_data_parse((struct view){bytes.data, bytes.size - 1}, &parsed),
+                  STATUS_MALFORMED);
+    memset(bytes.data + bytes.size - sizeof vm_key, 0, sizeof vm_key);
+    assert_status(boot_data_parse(bytes_view(&bytes), &parsed), STATUS_MALFORMED);
 }
 
 TEST(a_file_that_has_no_public_keys_is_refused_with_the_reason)
