@@ -14,7 +14,8 @@ first_tests=(closed_node tpm clock test_replica quickstart host_profile faults m
     'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web 'tests/system/*')
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
-    closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade history_upgrade)
+    closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade history_upgrade
+    share_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #

@@ -297,6 +297,8 @@ TESTS += %D%/migration/migration_faults.bats
 TESTS += %D%/vms/lifecycle.bats
 # Each party is killed at each step of a suspension, a resume and a migration.
 LONG_TESTS += %D%/suspend/suspend_faults.bats %D%/migration/agent_faults.bats
+# VMs with a key share beside the other features, faults and an earlier release.
+LONG_TESTS += %D%/share/features.bats %D%/share/share_ceph.bats %D%/share/share_faults.bats %D%/share/share_upgrade.bats
 TESTS += $(LONG_TESTS)
 tests/system/suspend/suspend_faults.log tests/system/migration/agent_faults.log: TEST_LIMIT_S = 5400
 tests/system/disks/disk_faults.log tests/system/migration/migration_faults.log: TEST_LIMIT_S = 5400
@@ -344,8 +346,6 @@ TESTS += %D%/share/service.bats
 TESTS += %D%/share/client.bats
 TESTS += %D%/share/waiting.bats
 TESTS += %D%/share/backups.bats %D%/share/seed.bats
-check_PROGRAMS += tests/support/tools/seed_reader
-tests_support_tools_seed_reader_LDADD = lib/disk/libdisk.a lib/image/libimage.a $(LINK_TCD)
 TESTS += %D%/share/lying_leader.bats
 check_PROGRAMS += %D%/share/lying_tcd %D%/share/accomplice_agent
 tests_system_share_lying_tcd_SOURCES = %D%/share/lying_tcd.c %D%/share/plot.h $(tcd_tcd_SOURCES)

@@ -2,7 +2,8 @@
 """slow_tpm.py tss|qemu SOCKET SWTPM-SOCKET: makes a software TPM as slow as a chip.
 
 Each command takes the milliseconds in the file SOCKET.delay, which may change at any time, even during a command.
-Making an RSA primary key also takes those in SOCKET.rsa. A missing file means 0.
+Making an RSA primary key also takes those in SOCKET.rsa, and one kind of command those in a file such as SOCKET.Quote. A
+missing file means 0.
 
 tss:  SOCKET is for "swtpm:path=SOCKET". There is no kernel on that way, so the relay also waits for the commands that
       Linux's resource manager would add: it loads, saves and flushes a program's objects around each command, and loads
@@ -27,6 +28,7 @@ NAMES = {
     0x131: "CreatePrimary",
     0x134: "NV_Increment",
     0x144: "Startup",
+    0x147: "ActivateCredential",
     0x14E: "NV_Read",
     0x157: "Load",
     0x158: "Quote",
@@ -108,6 +110,7 @@ class Chip:
                 print(f"{name}-RSA" if is_rsa else name, count, flush=True)
                 self.wait("delay", count)
                 self.wait("rsa", int(is_rsa))
+                self.wait(name, 1)
                 client.sendall(response)
 
 

@@ -10,7 +10,7 @@ seed_backup()
 # seed_reads VM WHAT PATH [KEY...]: prints the plaintext, or fails with the status 3.
 seed_reads()
 {
-    "$TOP_BUILDDIR/tests/support/tools/seed_reader" coordinator.backup "${@:1:3}" ete/key-1.pem ete/key-3.pem "${@:4}"
+    "$TOP_BUILDDIR/demo/seed_reader" coordinator.backup "${@:1:3}" ete/key-1.pem ete/key-3.pem "${@:4}"
 }
 
 # seed_opens VM WHAT PATH [KEY...]: the plaintext has the guest's marker.

@@ -116,7 +116,7 @@ manifest_next() {
     customer vm launch image --name vault --node n1 --share --no-wait
     mv carol/.config/tccp/carol.key carol.key
     customer_environment
-    "${environment[@]}" "$(share_program)" 2>>"$run/share.log" 3>&- &
+    "${environment[@]}" "$programs/cli/tccp-share" 2>>"$run/share.log" 3>&- &
     pid=$!
     guest_runs vault n1 || { kill $pid; false; }
     mv carol.key carol/.config/tccp/

@@ -8,7 +8,7 @@
 # The perimeter has the member tc1, and the closed nodes n1 and n2, whose attribute `zone` is their name. The customer
 # carol has joined it, and has sealed the image `image`. Set these variables before share_found to get more:
 #
-#   share_members=3        the members tc1 to tc3
+#   share_members=3        the members tc1 to tc3; with 2, tc2 stays off, and can take over in a rotation
 #   share_ordinary=yes     the ordinary node n3
 #   share_store=yes        an image store
 #   share_network=yes      the network `lan`; the test file needs the line "# network: its own"
@@ -29,7 +29,8 @@
 #   manifest_sign                   signs the file `manifest`, which share_manifest VERSION writes; `apply` applies it
 # shellcheck shell=bash disable=SC2034,SC2154  # variables are shared with the support files
 
-bats_require_minimum_version 1.5.0 2>/dev/null || true # A benchmark runs without bats.
+# A benchmark runs without bats.
+[ -z "${BATS_VERSION:-}" ] || bats_require_minimum_version 1.5.0
 # shellcheck source=tests/system/keys/rotation.bash
 . "${TOP_SRCDIR:?}/tests/system/keys/rotation.bash"
 # shellcheck source=tests/support/boots.sh
@@ -130,7 +131,7 @@ share_found()
     ${share_before_start:-}
 
     for name in $(perimeter_names member); do
-        perimeter_start "$name"
+        [ "$name ${share_members:-}" = 'tc2 2' ] || perimeter_start "$name"
     done
     perimeter_step perimeter_local tc1 cluster bootstrap --out request --wait
     holders endorse
@@ -199,12 +200,7 @@ share_tool()
     local environment
 
     customer_environment
-    "${environment[@]}" "$(share_program)" "$@"
-}
-
-share_program()
-{
-    find "$programs" -maxdepth 3 -name tccp-share -type f -executable -not -path '*/releases/*' -print -quit
+    "${environment[@]}" "$programs/cli/tccp-share" "$@"
 }
 
 # shellcheck disable=SC2120  # The tests pass options.
@@ -213,7 +209,7 @@ service_start()
     local environment
 
     customer_environment
-    process_start "${service:-share}" "${environment[@]}" "$(share_program)" "$@"
+    process_start "${service:-share}" "${environment[@]}" "$programs/cli/tccp-share" "$@"
 }
 
 service_stop()
