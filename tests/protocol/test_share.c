@@ -393,7 +393,7 @@ TEST(a_listed_node_in_a_closed_boot_gets_the_share)
     assert_ok(release_open(&release, &world.eks[HOME], &world.ak, world.vm->tk_kem, &share));
     assert_ok(share_derive(VIEW_OF_ARRAY(world.vm->key), &world.vm->vm, &expected));
     assert_true(secret_equal(secret_view(&share), secret_view(&expected)));
-    assert_null(memmem(release.data, release.size, share.data, share.size));
+    assert_null(memmem(release.data, release.size, expected.data, expected.size));
 }
 
 TEST(a_release_opens_only_in_the_tpm_that_was_shown_and_for_the_key_that_was_quoted)

@@ -8,6 +8,7 @@
 #include "lib/protocol/share/share_keys.h"
 #include "lib/protocol/wire/sealing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -79,7 +80,7 @@ static enum status settings_read(const Tccp__ShareClaim *message,
         name = change.settings.name;
     }
     claim->policy_version = change.version;
-    strcpy(claim->name, name);
+    (void)snprintf(claim->name, sizeof claim->name, "%s", name);
     return STATUS_OK;
 }
 
@@ -256,8 +257,8 @@ enum status share_round_appraise(struct share_round *round, struct view message,
                                  struct refusal *ret_refusal)
 {
     OWN(share_evidence) struct share_evidence shown = {0};
-    struct appraisal appraisal;
-    struct ek_facts facts;
+    struct appraisal appraisal = {0};
+    struct ek_facts facts = {0};
     struct tpm_public ek;
 
     if (round->has_had_evidence) {
