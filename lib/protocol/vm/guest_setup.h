@@ -24,7 +24,7 @@ struct guest_owner {
 };
 
 /* See lib/protocol/share/share_keys.h. */
-struct key_share {
+struct guest_share {
     struct bytes service; /* SubjectPublicKeyInfo; empty if the VM has no share */
     struct bytes envelope;
     struct bytes policy; /* a valid LaunchPolicy that requires closed hosts */
@@ -51,7 +51,7 @@ struct guest_setup {
     uint64_t disk_size;                       /* bytes, as the guest sees it; 0: not known */
     bool disk_lasts;                          /* then disk_size_is_good(disk_size) */
     struct vm_machine machine;                /* zeroes unless vm_machine_is_signed() */
-    struct key_share share;
+    struct guest_share share;
 };
 /* `setup` may be NULL. */
 static inline bool guest_setup_has_share(const struct guest_setup *setup)

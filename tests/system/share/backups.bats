@@ -124,7 +124,7 @@ settings_of() {
         customer_json '[.may_restart, .may_suspend] | tojson' vm policy show "$1"
 }
 
-@test "a restore takes the settings of a VM with a share only from its owners, whatever the seed writes into the manifest" {
+@test "a restore takes the settings of a VM with a share only from its owners, not from a forged manifest" {
     local id
 
     customer vm launch reserved --name vault --share --label tier=back --wait

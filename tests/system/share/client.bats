@@ -151,7 +151,7 @@ page_has() {
     local config=carol/.config/tccp
 
     image_seal fresh
-    { cat $config/config && printf 'needs-share = true\nshare-key = "%s"\n' "$PWD/operator.key.pub"; } >$config/strict.conf
+    printf 'needs-share = true\nshare-key = "%s"\n' "$PWD/operator.key.pub" | cat $config/config - >$config/strict.conf
     run -0 customer --context strict vm launch fresh --name demanded --no-wait
     [[ $output == *"the context sets needs-share"* ]]
     has_share demanded
@@ -161,8 +161,8 @@ page_has() {
 
 @test "a file of vm apply asks for a share, and never drops one" {
     printf 'name = "filed"\nimage = "fresh"\n' >filed.vm
-    { cat filed.vm && echo 'share = true'; } >with.vm
-    { cat filed.vm && echo 'no-share = true'; } >without.vm
+    cat filed.vm - <<<'share = true' >with.vm
+    cat filed.vm - <<<'no-share = true' >without.vm
     customer vm apply with.vm
     customer vm apply filed.vm
     run -1 customer vm apply without.vm
