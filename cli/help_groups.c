@@ -13,7 +13,9 @@ struct group {
 
 /* A member is a noun, or a noun and a verb, which takes precedence. */
 static const struct group roles[] = {
-    {"Customers", {"join", "vm", "image", "token", "user new", "user enroll", "user replace-key"}},
+    {"Customers",
+     {"join", "vm", "image", "token", "user new", "user enroll", "user replace-key",
+      "user former-key"}},
     {"Operators",
      {"node", "user", "network", "quota", "cluster", "perimeter", "policy", "site", "host",
       "upgrade-check", "doctor", "support", "audit import", "audit prune"}},
@@ -31,7 +33,7 @@ static const struct group subjects[] = {
       "complete", "allow-incomplete", "from", "region", "login-file", "ca", "launched-by"}},
     {"Disks", {"disk", "disk-size", "ephemeral", "leave-out"}},
     {"Network and login",
-     {"network", "allow", "ssh-key", "user-data", "hostname", "tokens", "token-issuer"}},
+     {"network", "private", "allow", "ssh-key", "user-data", "hostname", "tokens", "token-issuer"}},
     {"Protection",
      {"needs-host-profile", "needs-strict", "allow-ordinary-hosts", "share", "share-key",
       "second-key", "dedicated"}},

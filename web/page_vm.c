@@ -7,6 +7,7 @@
 
 #include "lib/client/vm/listed_disk.h"
 #include "lib/client/vm/usage_rates.h"
+#include "lib/client/vm/vm_private.h"
 #include "lib/client/vm/vm_state.h"
 
 enum { DISK_COUNT_MAX = 32, BACKUP_COUNT_MAX = 5 };
@@ -38,6 +39,9 @@ static void title_write(struct writer *out, const struct web_snapshot *snapshot,
          size_show_brief(vm->memory_size).text, *vm->customer_name ? vm->customer_name : "unknown");
     if (*page_vm_address(vm)) {
         html(out, "<span>%s</span>", page_vm_address(vm));
+    }
+    if (*vm->private_network) {
+        html(out, "<span>Private <bdi>%s</bdi></span>", vm_private_text(vm).text);
     }
     if (snapshot->is_staff && *vm->node) {
         html(out, "<span>Node <bdi>%s</bdi></span>", vm->node);

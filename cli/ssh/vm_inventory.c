@@ -204,6 +204,24 @@ static struct value *plain_labels_of(const struct cli *cli, const struct listed_
     return object;
 }
 
+/* The names are signed. Only the address is the coordinator's word, and it cannot leave the range.
+ */
+static void private_variables_set(const struct listed_host *host, struct value *variables)
+{
+    const char *network = host->settings->policy.private_network;
+    struct ip_address address;
+
+    if (!*network || !ip_address_parse(view_string(host->status->private_address), &address)) {
+        return;
+    }
+    address = private_address_of(&address);
+    value_set_string(variables, "tccp_private_address", ip_address_show(&address).text);
+    value_set(variables, "tccp_private_name",
+              value_format("%s.%s" PRIVATE_DOMAIN_SUFFIX,
+                           private_name_of(host->settings->name).text, network));
+    value_set_bool(variables, "tccp_private_member", !*host->status->private_condition);
+}
+
 static struct value *variables_of(const struct cli *cli, const struct listed_host *host)
 {
     struct value *variables = value_object();
@@ -228,6 +246,7 @@ static struct value *variables_of(const struct cli *cli, const struct listed_hos
     value_set_string(variables, "ansible_control_path", text);
     value_set_string(variables, "tccp_vm", host->id.text);
     value_set(variables, "tccp_labels", plain_labels_of(cli, host));
+    private_variables_set(host, variables);
     return variables;
 }
 
@@ -244,6 +263,9 @@ static void inventory_add(const struct cli *cli, const struct listed_host *host,
     }
     for (unsigned i = 0; i < host->settings->network_count; i++) {
         group_join(groups, "network", host->settings->networks[i], host->name);
+    }
+    if (*host->settings->policy.private_network) {
+        group_join(groups, "private", host->settings->policy.private_network, host->name);
     }
     for (unsigned i = 0; i < host->labels.count; i++) {
         const struct vm_label *label = &host->labels.items[i];
@@ -285,7 +307,9 @@ const struct cli_command vm_inventory_commands[] = {
      "The inventory is in YAML, or in JSON with -o json. It lists each of your VMs that has a "
      "NIC, with its address and host key. The groups are tccp, state_STATE, network_NAME, "
      "label_KEY_VALUE and health_VERDICT. A VM with a stale verdict is in health_stale instead. "
-     "The variable tccp_labels holds a VM's labels, except values that look like templates.\n"
+     "The variable tccp_labels holds a VM's labels, except values that look like templates. "
+     "A VM in a private network is also in private_NAME, and has tccp_private_address, "
+     "tccp_private_name and tccp_private_member.\n"
      "For VMs that another customer shares with you, pass --owner.\n"
      "Example:\n"
      "  tccpctl vm inventory --login debian >inventory.yml",

@@ -159,6 +159,13 @@ const struct cli_command user_commands[] = {
      "Example:\n"
      "  tccpctl user replace-key alice-2027.key",
      NULL, user_replace_key},
+    {"user", "former-key", "FILE", 1, 1, "tell this machine which key you have replaced",
+     "FILE is your old public key. A VM with a key share can then join a private network that you "
+     "began with that key. The machine that ran `user replace-key` knows it already. Name only a "
+     "key that was yours, because its holder can choose the preshared key of your networks.\n"
+     "Example:\n"
+     "  tccpctl user former-key alice.key.pub",
+     NULL, user_former_key},
     {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
     {"user", "remove", "NAME", 1, 1, "revoke a user's access",
      "The command first lists the VMs and data disks that the user owns. If there are any and "

@@ -2,6 +2,8 @@
 
 #include "cli/vm/vm_owners.h"
 
+#include "lib/client/base/key_file.h"
+#include "lib/client/launch/network_key.h"
 #include "lib/client/library/image_library.h"
 #include "lib/client/vm/disk_copies.h"
 #include "lib/protocol/wire/signed_message.h"
@@ -78,7 +80,7 @@ enum exit_code user_replace_key(struct cli *cli)
     OWN(private_key) struct private_key *key = NULL;
     const char *path = argument_at(cli, 0);
     enum exit_code exit_code;
-    struct digest old_key;
+    struct digest old_key, new_key;
     struct owner_job job;
 
     CLI_TRY(user_key_load(CLI_SETTINGS(cli), path, &key));
@@ -88,6 +90,8 @@ enum exit_code user_replace_key(struct cli *cli)
     CLI_TRY(image_library_share(&cli->client, session_identity(session)->key, key));
     session_restart_timeout(session);
     old_key = session_caller(session);
+    new_key = sha256(private_key_spki(key));
+    CLI_TRY(former_key_record(&cli->client, &new_key, &old_key));
     job = owner_report_job(&report, session);
     job.replaces_key = true;
     exit_code = owners_sweep(&job, &old_key, private_key_spki(key))
@@ -102,10 +106,30 @@ enum exit_code user_replace_key(struct cli *cli)
          "Your account now belongs to %s. Use it with --identity, or put it into your "
          "settings, and run `tccpctl user enroll` with it if you have not done so.",
          path);
-    note(cli, "Keep the old public key: images and backups that it has signed need --signed-by. "
-              "Colleagues need the new one for --owner.");
+    note(cli, "Keep the old public key: images and backups that it has signed need --signed-by, "
+              "and your other machines need it for `tccpctl user former-key`. Colleagues need the "
+              "new one for --owner.");
     owner_report_warn(&report);
     /* This session belongs to the old key, and the new one may not be enrolled yet. */
     CLI_TRY(owner_report_offer(&report, NULL));
     return owner_report_show(&report);
+}
+
+enum exit_code user_former_key(struct cli *cli)
+{
+    OWN(public_key) struct public_key *former = NULL;
+    const struct private_key *present;
+    struct digest former_id, present_id;
+
+    if (!*cli->client.state_directory) {
+        return report(cli, EXIT_FAILED, "set HOME", "there is no state directory to record it in");
+    }
+    CLI_TRY(public_key_load(&cli->client, argument_at(cli, 0), &former));
+    CLI_TRY(cli_identity_key(cli, &present));
+    former_id = sha256(public_key_spki(former));
+    present_id = sha256(private_key_spki(present));
+    CLI_TRY(former_key_record(&cli->client, &present_id, &former_id));
+    note(cli, "this machine now takes the keys of private networks from what key %s has signed",
+         hex_short(digest_view(&former_id)).text);
+    return EXIT_DONE;
 }

@@ -5,5 +5,7 @@
 #include "cli/common/cli.h"
 
 enum exit_code user_replace_key(struct cli *cli);
+/* `user former-key`: tells another machine of that replacement. */
+enum exit_code user_former_key(struct cli *cli);
 
 #endif

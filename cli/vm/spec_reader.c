@@ -401,6 +401,7 @@ enum exit_code launch_input_read(const struct spec_text *given, const struct lau
         .context_needs_host_profile = setting_needs_host_profile(given->cli),
         .context_is_from_join = setting_has_join_defaults(given->cli),
         .proof_demand = profile_demand_of(*given),
+        .names_private_network = spec_text_has(given, "private"),
         .is_repeat = spec_text_has(given, "again"),
         .signed_by = spec_text_value(given, "signed-by"),
         .node = spec_text_value(given, "node"),

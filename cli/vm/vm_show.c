@@ -19,6 +19,7 @@
 #include "lib/client/vm/vm_disk_text.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_owner.h"
+#include "lib/client/vm/vm_private.h"
 #include "lib/client/vm/vm_share.h"
 #include "lib/client/vm/vm_verify.h"
 #include "lib/protocol/vm/vm_labels.h"
@@ -71,6 +72,7 @@ static const struct column columns[] = {
     {"AUTHENTICATED", "disk_authenticated", COLUMN_ALONE},
     {"DATA DISKS", "second_disks", COLUMN_WIDE | COLUMN_ALONE},
     {"LABELS", "labels", COLUMN_WIDE | COLUMN_ALONE},
+    {"PRIVATE", "private_text", COLUMN_WIDE | COLUMN_ALONE},
     {"BACKED UP", "backed_up_at", COLUMN_ALONE},
     {"BACKUP PROBLEM", "backup_problem", COLUMN_ALONE},
     {NULL, NULL, 0},
@@ -90,6 +92,7 @@ static const struct column summary_columns[] = {
     {"HEALTH", "health", 0},
     {"GRACE ENDS", "health_grace_ends_at", 0},
     {"ADDRESS", "addresses", 0},
+    {"PRIVATE", "private_text", 0},
     {"ALLOW", "allow", 0},
     {"VCPU", "vcpu_count", 0},
     {"MEMORY", "memory_size", COLUMN_BYTES},
@@ -174,6 +177,11 @@ static const struct answer_rule vm_rules[] = {
     {"share_waiting_node", .show = SHOW_IF_SET},
     {"share_denial", .show = SHOW_IF_SET},
     {"share_denial_detail", .show = SHOW_IF_SET},
+    {"private_network", .show = SHOW_IF_SET},
+    {"private_address", .show = SHOW_IF_SET},
+    {"private_name", .show = SHOW_NEVER},
+    {"private_condition", .show = SHOW_IF_SET},
+    {"private_peer_count", .show = SHOW_IF_SET, .set_with = "private_network"},
     {"origin", .show = SHOW_NEVER},
     {"backup_problem", .show = SHOW_IF_SET},
     {"last_words", .show = SHOW_NEVER},
@@ -291,6 +299,13 @@ static struct value *vm_shown(const struct cli *cli, const struct answer_plan *p
         wire_disk_condition_of(vm->disk_condition) == WIRE_DISK_SNAPSHOT_FAILED && remark_on(vm);
 
     machine_options_set(object, vm);
+    if (*vm->private_network) {
+        value_set_string(object, "private_name", vm_private_name(vm).text);
+        value_set_bool(object, "private_member", !*vm->private_condition);
+    }
+    if (*vm->private_network && is_for_people) {
+        value_set_string(object, "private_text", vm_private_text(vm).text);
+    }
     if (migration_progress_of(vm)) {
         value_set(object, "migration_progress", migration_progress_value(vm->migration_progress));
     }

@@ -76,6 +76,8 @@ lib_client_libclient_a_SOURCES = \
 	%D%/launch/launch_job.c %D%/launch/launch_job.h \
 	%D%/launch/launch_repeat.c %D%/launch/launch_repeat.h \
 	%D%/launch/launch_seal.c %D%/launch/launch_seal.h \
+	%D%/launch/launch_private.c %D%/launch/launch_private.h \
+	%D%/launch/network_key.c %D%/launch/network_key.h \
 	%D%/launch/launch_share.c %D%/launch/launch_share.h \
 	%D%/launch/policy_update.c %D%/launch/policy_update.h \
 	%D%/launch/rescue_start.c %D%/launch/rescue_start.h \
@@ -115,6 +117,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_protection.c %D%/vm/vm_protection.h \
 	%D%/vm/vm_query.c %D%/vm/vm_query.h \
+	%D%/vm/vm_private.h \
 	%D%/vm/vm_share.c %D%/vm/vm_share.h \
 	%D%/vm/vm_state.c %D%/vm/vm_state.h \
 	%D%/vm/vm_tpm.c %D%/vm/vm_tpm.h \

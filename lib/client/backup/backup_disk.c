@@ -7,6 +7,7 @@
 #include "lib/client/base/files.h"
 #include "lib/client/base/meter.h"
 #include "lib/client/image/backup_info.h"
+#include "lib/client/launch/network_key.h"
 #include "lib/client/vm/vm_tpm.h"
 #include "lib/crypto/entropy.h"
 #include "lib/disk/store_archive.h"
@@ -577,6 +578,7 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
                              const struct vm_spec *spec, struct image_work *work,
                              struct backup_result *ret_result)
 {
+    struct vm_spec kept = *spec;
     OWN(bytes) struct bytes box = {0};
     uint8_t nonce[AEAD_NONCE_SIZE];
 
@@ -590,10 +592,17 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
     if (ret_result->lacks_vtpm_state) {
         vm_tpm_warn(client, VTPM_NOT_IN_BACKUP);
     }
+    if (*spec->settings.policy.private_network && network_key_is_withheld(client, vm)) {
+        client_alert(client, "setting-not-carried",
+                     "another key has launched %s, so only --private %s lets a VM with these disks "
+                     "join your network of that name",
+                     vm->name, spec->settings.policy.private_network);
+        kept.settings.policy.private_network[0] = '\0';
+    }
     entropy_fill(nonce, sizeof nonce);
     CLIENT_TRY(
         client_check(client, "seal the VM's settings",
-                     backup_spec_seal(spec, secret_view(&work->key), &work->image, nonce, &box)));
+                     backup_spec_seal(&kept, secret_view(&work->key), &work->image, nonce, &box)));
     CLIENT_TRY(image_work_store(client, work, IMAGE_SETTINGS_FILE, bytes_view(&box)));
     CLIENT_TRY(backup_extras_store(client, work, spec));
     CLIENT_TRY(description_store(client, vm, spec, bytes_view(&box), work));

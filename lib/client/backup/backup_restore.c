@@ -81,9 +81,12 @@ static enum exit_code predecessor_accept(struct backup_chain *chain, bool is_nam
     }
     vm_spec_set_share(&chain->spec, bytes_view(&present->share.service));
     vm_spec_set_owners(&chain->spec, &catalog->vm.owners.table, &catalog->vm.owners);
-    return client_check(catalog->client, "read the VM's policy",
-                        launch_policy_parse(bytes_view(&present->share.policy),
-                                            &chain->spec.settings.policy, NULL));
+    CLIENT_TRY(client_check(catalog->client, "read the VM's policy",
+                            launch_policy_parse(bytes_view(&present->share.policy),
+                                                &chain->spec.settings.policy, NULL)));
+    /* A forged guest must not get a private network's key unless the owner names that network. */
+    chain->spec.settings.policy.private_network[0] = '\0';
+    return EXIT_DONE;
 }
 
 enum exit_code backup_chain_open(struct backup_catalog *catalog, uint64_t time_s,

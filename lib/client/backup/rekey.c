@@ -7,6 +7,7 @@
 #include "lib/client/image/image_work.h"
 #include "lib/client/image/store_client.h"
 #include "lib/client/launch/launch.h"
+#include "lib/client/launch/network_key.h"
 #include "lib/client/vm/listed_disk.h"
 #include "lib/client/vm/vm_change.h"
 #include "lib/crypto/entropy.h"
@@ -173,6 +174,9 @@ static enum exit_code successor_specify(const struct rekey *rekey,
         spec->share_key_size = rekey->launch.spec.share_key_size;
         memcpy(spec->share_key, rekey->launch.spec.share_key, sizeof spec->share_key);
     }
+    if (network_key_is_withheld(session_context(rekey->session), &rekey->old)) {
+        spec->settings.policy.private_network[0] = '\0';
+    }
     /* The user data has run on these disks. */
     spec->boot.user_data = (struct view){0};
     /* The last step moves the schedule, together with the backups. */
@@ -205,6 +209,7 @@ enum exit_code rekey_foresee(struct rekey *rekey)
     CLIENT_TRY(export_open(rekey, word.text, path, &export, &backup));
     CLIENT_TRY(successor_specify(rekey, backup, &request));
     source.spec = request.spec;
+    source.spec.has_share = guest_setup_has_share(rekey->old.request.guest);
     source.disk_size = request.spec.disk_size;
     return launch_foresee(rekey->session, &launch);
 }

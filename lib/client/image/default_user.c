@@ -9,11 +9,13 @@
 
 #define FIRST_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_"
 
+#define NO_CLOUD_INIT "(no cloud-init)"
+
 enum { LINE_SIZE = 128 };
 
 static struct default_user user_of(const char *name, size_t length)
 {
-    struct default_user user = {""};
+    struct default_user user = {.name = ""};
 
     if (length < sizeof user.name && strspn(name, FIRST_CHARACTERS) > 0 &&
         strspn(name, FIRST_CHARACTERS "-.") >= length) {
@@ -61,7 +63,7 @@ struct default_user default_user_parse(struct view config)
                 view_begins_with(view_string(text), "default_user:") ? indent : SIZE_MAX;
         }
     }
-    return (struct default_user){""};
+    return (struct default_user){.name = ""};
 }
 
 static bool path_of(const struct client_context *client, const struct digest *image,
@@ -74,11 +76,12 @@ static bool path_of(const struct client_context *client, const struct digest *im
 void default_user_store(const struct client_context *client, const struct digest *image,
                         struct default_user user)
 {
+    const char *line = user.lacks_cloud_init ? NO_CLOUD_INIT : user.name;
     char path[PATH_MAX];
 
-    if (*user.name && path_of(client, image, path)) {
+    if (*line && path_of(client, image, path)) {
         folders_make(path);
-        (void)file_try_store(path, 0600, view_string(phrase_of("%s\n", user.name).text));
+        (void)file_try_store(path, 0600, view_string(phrase_of("%s\n", line).text));
     }
 }
 
@@ -94,5 +97,6 @@ struct default_user default_user_load(const struct client_context *client,
 
         line_read(&reader, line);
     }
-    return user_of(line, strlen(line));
+    return strcmp(line, NO_CLOUD_INIT) == 0 ? (struct default_user){.lacks_cloud_init = true}
+                                            : user_of(line, strlen(line));
 }

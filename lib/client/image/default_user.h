@@ -11,7 +11,8 @@
 #include "lib/client/base/context.h"
 
 struct default_user {
-    char name[33]; /* empty if it is not known */
+    char name[33];         /* empty if it is not known */
+    bool lacks_cloud_init; /* The disk has a root file system, but no /etc/cloud/cloud.cfg. */
 };
 
 /* Finds it in the text of /etc/cloud/cloud.cfg. Pure. */

@@ -209,7 +209,8 @@ const char *disk_foreign_loader(const struct client_context *client, int disk_fd
 struct default_user disk_default_user(const struct client_context *client, int disk_fd)
 {
     OWN(bytes) struct bytes devices = {0};
-    struct default_user user = {""};
+    struct default_user user = {.name = ""};
+    bool has_root = false, has_config = false;
     size_t count = 0;
     char *rest;
 
@@ -219,15 +220,23 @@ struct default_user disk_default_user(const struct client_context *client, int d
     for (const char *device = strtok_r((char *)devices.data, " \n", &rest);
          device && !*user.name && count++ < DEVICE_COUNT_MAX;
          device = strtok_r(NULL, " \n", &rest)) {
-        OWN(bytes) struct bytes config = {0};
+        OWN(bytes) struct bytes config = {0}, accounts = {0};
         char path[DISK_KERNEL_PATH_SIZE];
 
         (void)snprintf(path, sizeof path, "%s/etc/cloud/cloud.cfg", device);
-        if (device_is_in_disk(device) &&
-            grub_ask(client, disk_fd, "cat", path, LISTING_SIZE_MAX, &config) == STATUS_OK) {
-            user = default_user_parse(bytes_view(&config));
+        if (!device_is_in_disk(device)) {
+            continue;
         }
+        if (grub_ask(client, disk_fd, "cat", path, LISTING_SIZE_MAX, &config) == STATUS_OK) {
+            user = default_user_parse(bytes_view(&config));
+            has_config = true;
+            continue;
+        }
+        (void)snprintf(path, sizeof path, "%s/etc/passwd", device);
+        has_root |=
+            grub_ask(client, disk_fd, "cat", path, LISTING_SIZE_MAX, &accounts) == STATUS_OK;
     }
+    user.lacks_cloud_init = has_root && !has_config;
     return user;
 }
 

@@ -7,6 +7,7 @@
 #include "lib/client/launch/launch_compat.h"
 #include "lib/client/launch/launch_forgotten.h"
 #include "lib/client/launch/launch_hosts.h"
+#include "lib/client/launch/launch_private.h"
 #include "lib/client/launch/launch_repeat.h"
 #include "lib/client/launch/launch_seal.h"
 #include "lib/client/launch/launch_share.h"
@@ -100,6 +101,7 @@ static enum exit_code begin(struct client_session *session, struct launch_job *l
     }
     CLIENT_TRY(signer_check(launch, cust_sign));
     unused_settings_warn(launch);
+    CLIENT_TRY(launch_private_begin(launch, is_dry_run && launch->request->is_declared));
     CLIENT_TRY(launch_share_begin(launch, is_dry_run));
     return launch_hosts_announce(launch, is_dry_run);
 }
@@ -286,5 +288,6 @@ enum exit_code launch_foresee(struct client_session *session, struct launch_job 
     CLIENT_TRY(launch_job_resolve(launch));
     CLIENT_TRY(launch_compat_check(launch));
     CLIENT_TRY(launch_hosts_verify(launch));
+    CLIENT_TRY(launch_private_begin(launch, true));
     return name_check(launch);
 }

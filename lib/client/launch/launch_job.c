@@ -70,6 +70,7 @@ enum exit_code launch_source_open(const struct client_context *client, const cha
 void launch_job_free(struct launch_job *launch)
 {
     secret_free(&launch->key);
+    secret_free(&launch->network_key);
     launch_record_free(&launch->record);
     launch_request_free(&launch->recorded);
     bundle_cleanup(&launch->bundle);

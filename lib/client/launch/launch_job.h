@@ -47,6 +47,7 @@ struct vm_launch_request {
     struct vm_spec spec;   /* that of the source, with the caller's changes */
     uint32_t named_fields; /* a bit for each row of vm_fields[] that the caller has set */
     bool names_restart;    /* Otherwise a VM may restart if its disk is persistent. */
+    bool names_private_network;
     struct fence_gaps fence_gaps;
     bool allows_ordinary_hosts;
     bool context_needs_host_profile;
@@ -91,6 +92,7 @@ struct launch_job {
     char former_record_path[IMAGE_PATH_SIZE];
 
     struct vm_spec spec;
+    struct secret network_key;      /* empty if the VM gets none (network_key.h) */
     struct launch_request recorded; /* of a repeated launch; `spec` points into it */
     char location[REQUEST_LOCATION_LENGTH_MAX + 1];
     bool has_first_format;

@@ -74,6 +74,9 @@ static enum status setup_make(const struct launch_job *launch, const struct scop
     }
     vm_spec_to_setup(spec, setup);
     boot.host_name = vm_spec_host_name(spec, host_name);
+    /* The specification of a successor has the key of its predecessor, which must not pass. */
+    ASSERT(spec->has_share || launch->network_key.size == 0);
+    boot.preshared_key = secret_view(&launch->network_key);
     TRY(boot_data_build(&boot, &boot_data));
     if (spec->second_key.size > 0) {
         TRY(public_key_parse(spec->second_key, &second_key));

@@ -1,6 +1,7 @@
 #include "lib/client/launch/policy_update.h"
 
 #include "lib/base/arithmetic.h"
+#include "lib/client/launch/network_key.h"
 #include "lib/client/vm/policy_memory.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/token/token_claims.h"
@@ -32,6 +33,7 @@ static struct view signer_to_name(const struct owned_vm *vm)
 void policy_update_free(struct policy_update *update)
 {
     wiped_bytes_cleanup(&update->former_boot.plaintext);
+    secret_free(&update->network_key);
 }
 
 static bool has_new_user_data(const struct policy_update *update)
@@ -42,7 +44,32 @@ static bool has_new_user_data(const struct policy_update *update)
 static bool needs_boot_data(const struct owned_vm *vm, const struct policy_update *update)
 {
     return signer_to_name(vm).size > 0 || update->former_boot.is_changed ||
-           !vm_boot_equal(&update->boot, &update->former_boot.data);
+           !vm_boot_equal(&update->boot, &update->former_boot.data) ||
+           !view_equal(update->boot.preshared_key, update->former_boot.data.preshared_key);
+}
+
+/* Other administrators cannot change the network, and pass its key on. The first owner chooses it
+ * each time, because later members trust that signature. */
+static enum exit_code network_key_set(struct client_session *session, const struct owned_vm *vm,
+                                      bool is_trial, struct policy_update *update)
+{
+    const struct client_context *client = session_context(session);
+    const struct network_candidate candidate = {
+        &update->settings, guest_setup_has_share(vm->request.guest), vm->id, is_trial};
+
+    update->boot.preshared_key = update->former_boot.data.preshared_key;
+    if (owned_vm_is_shared(vm)) {
+        return EXIT_DONE;
+    }
+    if (*update->settings.policy.private_network && network_key_is_withheld(client, vm)) {
+        return client_fail(client, EXIT_UNTRUSTED, FORMER_KEY_HINT "; otherwise use --private none",
+                           "another key has launched %s, so it does not get your network's key",
+                           vm->name);
+    }
+    secret_free(&update->network_key);
+    CLIENT_TRY(network_key_choose(session, &candidate, &update->network_key));
+    update->boot.preshared_key = secret_view(&update->network_key);
+    return EXIT_DONE;
 }
 
 /* New networks make cloud-init install all SSH keys again, also those that were deleted inside the
@@ -103,10 +130,11 @@ static enum exit_code settings_check(const struct client_context *client, const 
 }
 
 enum exit_code policy_update_check(struct client_session *session, const struct owned_vm *vm,
-                                   const struct policy_update *update)
+                                   struct policy_update *update)
 {
     const struct client_context *client = session_context(session);
 
+    CLIENT_TRY(network_key_set(session, vm, true, update));
     if (needs_boot_data(vm, update)) {
         CLIENT_TRY(session_require_level(session, what, BOOT_CHANGE_LEVEL,
                                          "new SSH keys and user data need",
@@ -190,14 +218,16 @@ static bool is_refused_as_too_new(const struct client_session *session)
 }
 
 enum exit_code policy_update_send(struct client_session *session, const struct owned_vm *vm,
-                                  const struct policy_update *update, struct policy_change *change)
+                                  struct policy_update *update, struct policy_change *change)
 {
     const struct client_context *client = session_context(session);
-    const bool is_needed = needs_boot_data(vm, update),
-               is_wanted = would_reinstall_keys(vm, update);
+    const bool is_wanted = would_reinstall_keys(vm, update);
     enum exit_code exit_code;
+    bool is_needed;
 
     CLIENT_TRY(settings_check(client, vm, update));
+    CLIENT_TRY(network_key_set(session, vm, false, update));
+    is_needed = needs_boot_data(vm, update);
     exit_code = change_try(session, vm, update, is_needed || is_wanted, change);
     if (is_wanted && !is_needed && is_refused_as_too_new(session)) {
         /* The coordinator can cause this refusal, so it must not be enough to bring a key back. */
@@ -292,6 +322,8 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
         update->settings.policy.health.token_needs = vm->settings.policy.health.token_needs;
         memcpy(update->settings.policy.token_issuer, vm->settings.policy.token_issuer,
                sizeof vm->settings.policy.token_issuer);
+        memcpy(update->settings.policy.private_network, vm->settings.policy.private_network,
+               sizeof vm->settings.policy.private_network);
     }
     return boot_begin(client, vm, &known, update);
 }

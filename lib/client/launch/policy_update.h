@@ -23,6 +23,7 @@ struct policy_update {
     uint64_t number;   /* the highest so far */
     bool is_forgotten; /* The coordinator needs a new change, even if no setting differs. */
     bool is_lost;      /* Nobody has that change, which may have removed some of these SSH keys. */
+    struct secret network_key; /* The calls below choose it, and put it into `boot`. */
 
     struct {
         struct bytes plaintext;
@@ -46,9 +47,9 @@ enum exit_code policy_update_begin(const struct client_session *session, const s
 /* Reports why the caller cannot make the change even once the VM is stopped, and warns of settings
  * that would have no effect. */
 enum exit_code policy_update_check(struct client_session *session, const struct owned_vm *vm,
-                                   const struct policy_update *update);
+                                   struct policy_update *update);
 /* Signs and sends the change. *change starts as zeroes, and must be freed in either case. */
 enum exit_code policy_update_send(struct client_session *session, const struct owned_vm *vm,
-                                  const struct policy_update *update, struct policy_change *change);
+                                  struct policy_update *update, struct policy_change *change);
 
 #endif
