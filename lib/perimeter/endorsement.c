@@ -6,8 +6,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum { ENDORSEMENT_FORMAT = 1 };
-
 enum status endorsement_read_keys(ProtobufCBinaryData tc_sign, ProtobufCBinaryData tc_kem,
                                   struct endorsement *endorsement, struct refusal *ret_refusal)
 {
@@ -122,26 +120,5 @@ enum status endorsement_check(const Tccp__SignedDocument *document,
     TRY(endorsement_check_signed(document, root, &endorsement, ret_refusal));
     TRY(endorsement_check_dates(&endorsement, now_s, ret_refusal));
     *ret_endorsement = endorsement;
-    return STATUS_OK;
-}
-
-enum status endorsement_build(const struct endorsement *endorsement, struct bytes *ret_document)
-{
-    Tccp__ClusterEndorsement message = TCCP__CLUSTER_ENDORSEMENT__INIT;
-    OWN(bytes) struct bytes bytes = {0};
-    struct endorsement again;
-
-    message.format = ENDORSEMENT_FORMAT;
-    message.perimeter_id = protobuf_data(digest_view(&endorsement->perimeter_id));
-    message.epoch = endorsement->epoch;
-    message.tc_sign = protobuf_data(perimeter_key_view(&endorsement->tc_sign));
-    message.tc_kem = protobuf_data(VIEW_OF_ARRAY(endorsement->tc_kem));
-    message.not_before_s = endorsement->not_before_s;
-    message.not_after_s = endorsement->not_after_s;
-    TRY(protobuf_pack(&message.base, ENDORSEMENT_SIZE_MAX, &bytes));
-    if (endorsement_parse(bytes_view(&bytes), &again, NULL) != STATUS_OK) {
-        return STATUS_MALFORMED;
-    }
-    *ret_document = TAKE(bytes);
     return STATUS_OK;
 }

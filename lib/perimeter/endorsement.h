@@ -5,6 +5,7 @@
 #include "lib/perimeter/root.h"
 
 enum {
+    ENDORSEMENT_FORMAT = 1,
     ENDORSEMENT_SIZE_MAX = 4096,
     ENDORSEMENT_VALIDITY_MAX_S = 30 * 24 * 3600,
 };

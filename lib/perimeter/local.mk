@@ -6,7 +6,7 @@ lib_perimeter_libperimeter_a_SOURCES = \
 	%D%/closed_members.c %D%/closed_members.h \
 	%D%/cluster_backup.c %D%/cluster_backup.h \
 	%D%/cluster_trust.c %D%/cluster_trust.h \
-	%D%/endorsement.c %D%/endorsement.h \
+	%D%/endorsement.c %D%/endorsement.h %D%/endorsement_build.c \
 	%D%/epoch.h \
 	%D%/endorsement_request.c %D%/endorsement_request.h \
 	%D%/manifest.c %D%/manifest.h \
