@@ -253,14 +253,20 @@ carol()
 # Adds the customer carol, who seals the demo guest as the image "web".
 closed_customer()
 {
-    local guest=$programs/guest/demo
-
     tccpctl user new carol --no-passphrase --out carol.key
     tccpctl user add carol --role customer --public-key carol.key.pub --wait
     store_server_logins "$(tccpctl user list -o json --wait | jq -r '.[] | select(.name == "carol") | .key_id')"
     closed_guide '5. Run a VM'
     carol user enroll --wait
-    carol image seal "$guest/disk.raw" --out web --kernel "$guest/kernel" --initrd "$guest/initrd" \
+    closed_seal web
+}
+
+# closed_seal DIRECTORY
+closed_seal()
+{
+    local guest=$programs/guest/demo
+
+    carol image seal "$guest/disk.raw" --out "$1" --kernel "$guest/kernel" --initrd "$guest/initrd" \
         --append "$(cat "$guest/${closed_cmdline:-cmdline}")" --memory 96M --vcpu 1
 }
 
@@ -322,6 +328,26 @@ closed_launch()
 {
     closed_eventually carol vm launch web --name "$@" --needs-host-profile --dry-run &&
         carol vm launch web --name "$@" --needs-host-profile --wait --timeout "${closed_patience_s}s"
+}
+
+# Runs carol's service for key shares as the process "share".
+closed_share_start()
+{
+    process_start share env "HOME=$perimeter" XDG_CONFIG_HOME= "$programs/cli/tccp-share"
+}
+
+# closed_vm_runs VM [NODE]
+closed_vm_runs()
+{
+    [[ $(tccpctl vm get "$1" -o json | jq -r 'select(.migration == null) | "\(.state) \(.node)"') == "running "${2:-*} ]]
+}
+
+# closed_share_launch VM OPTION...: the VM gets an image of its own, because a share reserves it. A command that waited
+# would answer for the share in the service's place.
+closed_share_launch()
+{
+    closed_seal "$1" && closed_eventually carol vm launch "$1" --name "$@" --share --dry-run &&
+        carol vm launch "$1" --name "$@" --share --timeout "${closed_patience_s}s" && closed_eventually closed_vm_runs "$1"
 }
 
 closed_proof_says_yes()

@@ -1,4 +1,4 @@
-# `./quickstart host`: the same VM on an ordinary and on a closed host, and then a cloud of closed hosts for the user.
+# `./quickstart host`: the same VM on an ordinary and on a closed host, a key share, and then a cloud for the user.
 # quickstart sources this after story.sh and closed.sh. The README shows the first three scenes as they are printed.
 # shellcheck shell=bash disable=SC2154,SC2034  # the variables are shared with quickstart and its libraries
 
@@ -201,10 +201,57 @@ story_cheat()
     closed_plant n1 approved.efi "$slot"
     closed_on n1
     perimeter_step closed_works tc1 n1
-    # This guest would take the processor from the user's VMs.
-    perimeter_step carol vm stop web --if-needed --force --yes --wait --timeout "${closed_patience_s}s"
+    story_vm_stop web
+    done_step "The host was accepted again."
+}
+
+# The story's guests would take the processor from each other, and from the user's VMs.
+story_vm_stop()
+{
+    perimeter_step carol vm stop "$1" --if-needed --force --yes --wait --timeout "${closed_patience_s}s"
+}
+
+# story_seed_reads VM: two key holders join the seed, and try it on the VM's image in the operator's image store. Their
+# attempt ends with the status 3 if no key opens the disk.
+story_seed_reads()
+{
+    local name copy
+
+    name=$(carol image inspect "$1" -q -o json | jq -r .disk)
+    copy=$(find "$perimeter/store/objects" -name "$name" -print -quit)
+    "$programs/demo/seed_reader" demo.backup "$1" image "${copy%/*}" ete/key-1.pem ete/key-2.pem >"$run/plaintext" \
+        2>>"$details"
+}
+
+story_share()
+{
+    local status=0
+
+    heading "The customer keeps a share of a second VM's key, with tccp-share and \`vm launch --share\`."
+    step "Launching that VM"
+    closed_share_start
+    perimeter_step closed_share_launch safe
+    closed_eventually carol vm proof get safe >"$run/proof" 2>&1
+    carol vm get safe --timeout "${closed_patience_s}s" >"$run/safe" 2>&1
+    grep -q 'coordinator alone cannot open' "$run/safe"
+    done_step "The customer's service checked the node itself, and sent it the share. \`tccpctl vm get\` says:
+   \"$(grep -o 'With its key share.*' "$run/safe")\""
+    detail "$(cat "$run/share.log" "$run/safe")"
+    story_vm_stop safe
+    process_end share
+
+    heading "Two key holders collude, and take the coordinator's seed from its backup."
+    step "Trying the seed on the disk images of both VMs"
+    perimeter_step tccpctl cluster backup demo.backup --wait --timeout "${closed_patience_s}s"
+    story_seed_reads web
+    grep -m 1 -ao 'The contents of an encrypted disk' "$run/plaintext" >"$run/greeting"
+    story_seed_reads safe || status=$?
+    [ $status = 3 ]
+    done_step "They decrypted the first VM's disk image, and read: \"$(cat "$run/greeting")\"
+   The image of the VM with a share stayed closed."
+    rm demo.backup "$run/plaintext"
     perimeter_step carol vm delete web --yes
-    done_step "The host was accepted again, and is ready for your VMs."
+    perimeter_step carol vm delete safe --yes
 }
 
 # Lets the user act as the operator and as a customer without root.
@@ -244,6 +291,10 @@ Then, in the first terminal:
     tccpctl vm launch debian-12 --name web
     tccpctl vm ssh web
     tccp-web --open
+For a VM that the coordinator alone cannot open:
+    tccp-share &
+    tccpctl vm launch debian-12 --name vault --share
+    tccpctl vm get vault
 
 END
     if [ "$closed_accelerator" = tcg ]; then
@@ -270,6 +321,7 @@ story_host()
         story_pause
     fi
     story_cheat
+    story_share
     story_customer_settings >"$perimeter/customer"
     story_hand_over
     story_next_steps

@@ -314,8 +314,14 @@ END
     demo_matches_readme
 }
 
-@test "the demo ends with healthy hosts, which a customer joins by the printed commands" {
+@test "the seed opens the image of a VM without a share, and not that of one with a share" {
     demo_await 'exit status 0'
+    grep 'read: "The contents of an encrypted disk"' "$TCCP_DEV/demo.log"
+    grep 'released the share of safe.* to n1' "$run/share.log"
+    grep '^None of the [0-9]* keys opens the image of safe' "$perimeter/details.txt"
+}
+
+@test "the demo ends with healthy hosts, which a customer joins by the printed commands" {
     [ "$(tccpctl node get n1 -o json | jq -r .state)" = live ]
     demo_join
     run -0 demo_as_customer <<<'tccpctl image list -o json && tccpctl network list -o name'

@@ -71,6 +71,15 @@ page_shows_web() {
     [ "$status" = 0 ]
 }
 
+@test "the customer launches a VM with a share by the printed commands" {
+    local commands
+
+    commands=$(demo_commands 'For a VM that the coordinator alone cannot open')
+    run -0 demo_as_customer <<<"trap 'kill %1' EXIT"$'\n'"$commands"
+    [[ $output == *"the coordinator alone cannot open this VM"* ]]
+    demo_as_customer <<<'tccpctl vm stop vault --force --yes'
+}
+
 @test "the plain demo starts beside the closed hosts, and leaves them running" {
     demo_as_customer <<<'tccpctl vm stop web --force --yes'
     "$TOP_SRCDIR/quickstart" 3>&-
