@@ -8,12 +8,13 @@
  *         "ready"
  *
  *     point PERIMETER ADDRESS PID [...]     where the coordinator's members are
- *     register FIRST COUNT MANNER           these hosts register: prompt, mute, slow, loud or
- * hosting watch FIRST COUNT SECONDS             what happens to these hosts meanwhile close FIRST
- * COUNT                     these hosts leave copies                                the hosts take
- * copies of the only VM (vm_copies.h) write, rest                           the copies start or
- * stop writing to their disks floor                                 what OpenSSL needs on this
- * machine
+ *     register FIRST COUNT MANNER           these hosts register: prompt, mute, slow, loud, hosting
+ *     watch FIRST COUNT SECONDS             what happens to these hosts meanwhile
+ *     close FIRST COUNT                     these hosts leave
+ *     copies                                the hosts take copies of the only VM (vm_copies.h)
+ *     write, rest                           the copies start or stop writing to their disks
+ *     peers                                 the VMs start asking for their peers
+ *     floor                                 what OpenSSL needs on this machine
  *
  * cpu_us, loop_us and rss are the leader's: of the member that leads when the answer is given.
  */
@@ -166,7 +167,8 @@ static void measure_end(void *argument)
         "seconds=%.3f cpu_us=%.0f loop_us=%.0f rss=%ld registrations=%llu renewals=%llu "
         "connections=%llu disconnections=%llu redirects=%llu refusals=%llu lost=%llu "
         "left_ms=%llu live=%zu peak=%u p50_ms=%.2f p99_ms=%.2f longest_ms=%.2f leader=%s pid=%d "
-        "measurements=%llu grants=%llu refusal=\"%s\" failure=\"%s\"\n",
+        "measurements=%llu grants=%llu peers_unchanged=%llu peers_lists=%llu peers_refused=%llu "
+        "refusal=\"%s\" failure=\"%s\"\n",
         seconds, process_cpu_us(member->pid) - member->cpu_us,
         process_loop_us(member->pid) - member->loop_us, process_rss(member->pid),
         (unsigned long long)counts->registrations, (unsigned long long)counts->renewals,
@@ -176,7 +178,8 @@ static void measure_end(void *argument)
         fleet_live(bench->fleet), peak, percentile(counts, 0.5), percentile(counts, 0.99),
         percentile(counts, 1), member->address, (int)member->pid,
         (unsigned long long)counts->measurements, (unsigned long long)counts->grants,
-        counts->first_refusal, counts->first_failure);
+        (unsigned long long)counts->peers_unchanged, (unsigned long long)counts->peers_lists,
+        (unsigned long long)counts->peers_refused, counts->first_refusal, counts->first_failure);
     (void)fflush(stdout);
 }
 
@@ -321,6 +324,9 @@ static void obey(struct bench *bench, char *line)
         say("ok");
     } else if (strcmp(line, "write") == 0 || strcmp(line, "rest") == 0) {
         fleet_set_writing(bench->fleet, strcmp(line, "write") == 0);
+        say("ok");
+    } else if (strcmp(line, "peers") == 0) {
+        fleet_want_peers(bench->fleet);
         say("ok");
     } else if (strcmp(line, "floor") == 0) {
         floor_say();

@@ -31,9 +31,10 @@ enum fleet_manner {
 /* What happened to the hosts that are watched, since fleet_watch(). */
 struct fleet_counts {
     uint64_t registrations, renewals, connections, disconnections, refusals, redirects;
-    uint64_t measurements;  /* of the health of VMs; by all hosts */
-    uint64_t grants;        /* that all hosts have received */
-    uint64_t tokens;        /* that all hosts have received */
+    uint64_t measurements;                                /* of the health of VMs; by all hosts */
+    uint64_t grants;                                      /* that all hosts have received */
+    uint64_t tokens;                                      /* that all hosts have received */
+    uint64_t peers_unchanged, peers_lists, peers_refused; /* answers that all hosts have received */
     uint64_t leases_lost;   /* by the host's own clock, or by the coordinator's word */
     uint64_t lease_left_ms; /* of the lease that was renewed last of all; UINT64_MAX: none was */
     char first_refusal[96], first_failure[96];
@@ -63,6 +64,8 @@ void fleet_watch(struct fleet *fleet, size_t first, size_t count);
 const struct fleet_counts *fleet_counts(struct fleet *fleet);
 /* Starts or stops all VMs asking for one token after another. */
 void fleet_want_tokens(struct fleet *fleet, bool wants);
+/* From now on, each VM asks for its peers every five seconds instead. */
+void fleet_want_peers(struct fleet *fleet);
 /* Of the watched: how many have a live lease. */
 size_t fleet_live(const struct fleet *fleet);
 /* The member that the last registration or renewal came from. */

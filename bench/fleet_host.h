@@ -4,8 +4,10 @@
 
 #include "bench/fleet.h"
 
+#include "bench/vm_copies.h"
 #include "lib/attester/evidence_outbox.h"
 #include "lib/perimeter/bundle.h"
+#include "lib/protocol/token/token_line.h"
 #include "lib/transport/client.h"
 
 #include "proto/node.pb-c.h"
@@ -45,6 +47,7 @@ struct fleet_host {
     double challenged_at_s;
     struct fleet_vm *vms;
     bool has_reconnected; /* and has yet to repeat its reports */
+    char peer_versions[COPIES_PER_NODE][TOKEN_NONCE_LENGTH_MAX + 1]; /* of its VMs' lists */
 };
 
 struct fleet {
@@ -53,6 +56,8 @@ struct fleet {
     struct fleet_host *hosts;
     struct soft_ca ca; /* of their TPMs */
     bool wants_tokens;
+    uv_timer_t peers_timer;
+    uint64_t peers_since_ms, peers_request_count; /* The time is 0 until the VMs ask for peers. */
 
     struct digest perimeter_id;
     const char *addresses[FLEET_MEMBER_MAX];
@@ -100,6 +105,8 @@ WARN_UNUSED enum status fleet_vms_take(struct fleet_host *host, Tccp__NodeMessag
                                        struct view payload);
 void fleet_vms_forget(struct fleet_host *host);
 void fleet_vms_checkpoint(struct fleet_host *host);
+/* Returns the id of the host's VM at this position, or NULL. */
+const struct digest *fleet_vm_at(const struct fleet_host *host, size_t position);
 
 /* fleet_tokens.c */
 void fleet_token_ask(struct fleet_host *host, struct view vm);

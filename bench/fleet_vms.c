@@ -72,6 +72,8 @@ void fleet_vms_report(struct fleet_host *host)
     report.cpu_level = CPU_LEVEL_COUNT - 1;
     report.firmwares = (1U << FIRMWARE_COUNT) - 1;
     report.health_version = HEALTH_VERSION_FIRST;
+    report.networks = (char *[]){protobuf_string(COPY_NETWORK)};
+    report.n_networks = 1;
     inventory.host = &report;
     inventory.copies = list;
     for (vm = host->vms; vm && inventory.n_copies < LISTED_COUNT_MAX; vm = vm->next) {
@@ -224,6 +226,16 @@ void fleet_want_tokens(struct fleet *fleet, bool wants)
             fleet_token_ask(&fleet->hosts[i], digest_view(&vm->launched.vm));
         }
     }
+}
+
+const struct digest *fleet_vm_at(const struct fleet_host *host, size_t position)
+{
+    const struct fleet_vm *vm = host->vms;
+
+    for (; vm && position > 0; position--) {
+        vm = vm->next;
+    }
+    return vm ? &vm->launched.vm : NULL;
 }
 
 void fleet_vms_forget(struct fleet_host *host)

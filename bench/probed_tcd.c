@@ -6,6 +6,7 @@
  * - Once the perimeter's only VM runs, the leader commits copies of it (vm_copies.h), each with a
  *   persistent disk, and subscribes to the health of one VM on each node. That takes a tenth of the
  *   CPU time of real launches. It prints `copied`, and reconciles again once a file `go` exists.
+ *   If that VM is in a private network, the copies fill private networks of the largest size.
  */
 #include "bench/vm_copies.h"
 #include "tcd/reconcile/base/context.h"
@@ -110,6 +111,12 @@ static void launch_fill(const struct lane *lane, struct command *command)
         (struct guest_launch){.traits = original->guest.traits, .allow = {FIREWALL_DEFAULT}};
     launch->guest.traits.disk_lasts = true;
     launch->guest.traits.disk_size = COPY_DISK_SIZE;
+    if (original->policy.private_network[0]) {
+        launch->guest.networks[launch->guest.network_count++] = (struct core_name){COPY_NETWORK};
+        (void)snprintf(
+            launch->policy.private_network, sizeof launch->policy.private_network, "p%u",
+            (unsigned)((lane->node->id - 1) * COPIES_PER_NODE / PRIVATE_MEMBER_COUNT_MAX));
+    }
 }
 
 static void subscription_fill(const struct vm *vm, struct command *command)

@@ -6,6 +6,8 @@
 #include "lib/base/sha256.h"
 
 enum { COPIES_PER_NODE = 10, COPY_DISK_SIZE = 1 << 30 };
+/* All nodes offer this network. The copies use it only if the original is in a private network. */
+#define COPY_NETWORK "lan"
 
 static inline struct digest vm_copy_id(uint64_t registration, uint64_t number)
 {

@@ -48,6 +48,7 @@ UNIT_TCD = \
 	tests/unit/tcd/replication/test_witness \
 	tests/unit/tcd/state/test_machine \
 	tests/unit/tcd/state/test_reference_sets \
+	tests/unit/tcd/reconcile/test_peer_lists \
 	tests/unit/tcd/reconcile/test_tokens \
 	tests/unit/tcd/state/test_machine_snapshot \
 	tests/unit/tcd/state/test_snapshot_child \
@@ -151,6 +152,7 @@ tests_unit_tcd_reconcile_test_vm_exports_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_capabilities_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_second_disks_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_snapshots_LDADD = $(LINK_LEADER_TEST)
+tests_unit_tcd_reconcile_test_peer_lists_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_tokens_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_share_relay_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_reconcile_test_vm_health_LDADD = $(LINK_LEADER_TEST)

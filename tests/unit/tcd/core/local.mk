@@ -5,7 +5,7 @@ tests_support_libcorefixture_a_SOURCES = \
 	tests/support/cluster/leader_fixture.c tests/support/cluster/leader_fixture.h \
 	tests/support/vm/guest_fixture.c tests/support/vm/guest_fixture.h \
 	tests/support/health/health_fixture.h \
-	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/second_disk_steps.h
+	tests/unit/tcd/core/disk_steps.h tests/unit/tcd/core/private_steps.h tests/unit/tcd/core/second_disk_steps.h
 LINK_CORE_TEST = tests/support/libcorefixture.a $(LINK_CORE) $(LINK_TEST)
 
 UNIT_CORE = \
@@ -30,6 +30,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_policy_changes \
 	tests/unit/tcd/core/test_rekeys \
 	tests/unit/tcd/core/test_rescue_run \
+	tests/unit/tcd/core/test_private_networks \
 	tests/unit/tcd/core/test_spread \
 	tests/unit/tcd/core/test_strict_mode \
 	tests/unit/tcd/core/test_health \
@@ -77,6 +78,7 @@ tests_unit_tcd_core_test_live_detach_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_policy_changes_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rekeys_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rescue_run_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_private_networks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_spread_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_strict_mode_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)
