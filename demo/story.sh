@@ -118,7 +118,7 @@ outside()
 path_settings()
 {
     install -d -m 755 "$1/man" "$1/man/man1"
-    ln -sf "$build/cli/tccpctl.1" "$1/man/man1"
+    ln -sf "$build/cli/tccpctl.1" "$top/docs/man/tccp-share.1" "$1/man/man1"
     # shellcheck disable=SC2016  # for that shell
     printf 'export PATH=%q:$PATH MANPATH=%q:${MANPATH:-}\n' "$build/cli" "$1/man"
 }

@@ -72,7 +72,7 @@ shows() {
     local tick
 
     eventually 90 n1 n2 tc1 tc2 share -- vm_is vault running
-    eventually 90 n1 n2 share -- has_ticked "$1" 0 || { customer vm log vault --tail 5 && false; }
+    eventually 90 n1 n2 share -- has_ticked "$1" 0
     tick=$(wait_until 60 last_tick "$1")
     eventually 60 n1 n2 -- has_ticked "$1" "$tick"
 }
