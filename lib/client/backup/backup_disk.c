@@ -594,8 +594,8 @@ enum exit_code backup_finish(const struct client_context *client, const struct o
     }
     if (*spec->settings.policy.private_network && network_key_is_withheld(client, vm)) {
         client_alert(client, "setting-not-carried",
-                     "another key has launched %s, so only --private %s lets a VM with these disks "
-                     "join your network of that name",
+                     "you are not known to have launched %s, so only --private %s lets a VM with "
+                     "these disks join your network of that name",
                      vm->name, spec->settings.policy.private_network);
         kept.settings.policy.private_network[0] = '\0';
     }

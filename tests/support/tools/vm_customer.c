@@ -7,9 +7,11 @@
  *     vm_customer ... state NAME      prints "STATE GENERATION DETAIL" of the VM of that name
  *     vm_customer ... proof FOLDER ID checks the launch proof, and that a changed one is refused
  *     vm_customer ... stop ID
+ *     vm_customer ... network-key NAME    prints the preshared key in its boot data, or "none"
  */
 #include "cli/common/connect.h"
 #include "lib/client/image/image_folder.h"
+#include "lib/client/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
@@ -214,6 +216,19 @@ static void stop(struct client_session *session, char **arguments)
     (void)ask(session, SESSION_CHANGE, &request, &response);
 }
 
+static void network_key_print(struct client_session *session, const char *word)
+{
+    OWN(owned_vm) struct owned_vm vm = {0};
+    OWN(bytes) struct bytes plaintext = {0};
+    char text[HEX_SIZE(BOOT_PRESHARED_KEY_SIZE)];
+    struct boot_data boot;
+
+    MUST(vm_owner_open(session, word, &vm));
+    MUST(owned_vm_open_boot_data(&vm, &plaintext, &boot));
+    hex_encode(boot.preshared_key, text);
+    (void)puts(boot.preshared_key.size > 0 ? text : "none");
+}
+
 int main(int argc, char **argv)
 {
     struct cli cli = {.client.timeout_s = 10, .option_count = ARRAY_SIZE(specs)};
@@ -235,6 +250,8 @@ int main(int argc, char **argv)
         state(session, argv + 5);
     } else if (strcmp(verb, "proof") == 0 && argc == 7) {
         proof(&cli, session, argv + 5);
+    } else if (strcmp(verb, "network-key") == 0) {
+        network_key_print(session, argv[5]);
     } else if (strcmp(verb, "stop") == 0) {
         stop(session, argv + 5);
     } else {

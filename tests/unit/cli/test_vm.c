@@ -4,13 +4,40 @@
 #include "cli/vm/spec_reader.h"
 #include "lib/client/base/launch_record.h"
 #include "lib/client/launch/host_choice.h"
+#include "lib/client/launch/network_key.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/crypto/key_material.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/perimeter.h"
 
 #include <string.h>
+
+/* ---- the key of a private network ---- */
+
+static struct hex_digest network_key_of(uint8_t scalar, uint8_t perimeter, const char *network)
+{
+    OWN(private_key) struct private_key *owner = NULL;
+    OWN(secret) struct secret key = {0};
+    struct digest bytes;
+
+    assert_ok(private_key_of_scalar((uint8_t[32]){scalar}, &owner));
+    assert_ok(network_key_derive(owner, &(struct digest){{perimeter}}, network, &key));
+    assert_ok(digest_of_view(secret_view(&key), &bytes));
+    return hex_digest(&bytes);
+}
+
+/* The expected value was computed without this code. Existing members depend on it. */
+TEST(a_network_key_is_stable_and_differs_by_owner_perimeter_and_name)
+{
+    static const char known[] = "3198ac76be8676dd60a8a404262ff6c161e284d8fc5c4479d39ecbb00955cba7";
+
+    assert_string_equal(network_key_of(7, 1, "acme").text, known);
+    assert_string_not_equal(network_key_of(8, 1, "acme").text, known);
+    assert_string_not_equal(network_key_of(7, 2, "acme").text, known);
+    assert_string_not_equal(network_key_of(7, 1, "acme2").text, known);
+}
 
 /* ---- the choice of hosts ---- */
 
