@@ -1,7 +1,8 @@
 # SANS-IO: both sides of every protocol, step by step.
 noinst_LIBRARIES += lib/protocol/libprotocol.a
 nodist_lib_protocol_libprotocol_a_SOURCES = lib/protocol/cloudinit/token_script.c lib/protocol/cloudinit/keys_script.c \
-	lib/protocol/cloudinit/clock_script.c lib/protocol/cloudinit/sync_script.c
+	lib/protocol/cloudinit/clock_script.c lib/protocol/cloudinit/sync_script.c lib/protocol/cloudinit/join_script.c \
+	lib/protocol/cloudinit/names_script.c lib/protocol/cloudinit/peers_script.c
 CLEANFILES += $(nodist_lib_protocol_libprotocol_a_SOURCES)
 
 # The string has the name of the file that it is written to.
@@ -14,6 +15,12 @@ lib/protocol/cloudinit/keys_script.c: lib/protocol/cloudinit/update-ssh-keys
 lib/protocol/cloudinit/clock_script.c: lib/protocol/cloudinit/tccp-clock
 	$(script_to_string)
 lib/protocol/cloudinit/sync_script.c: lib/protocol/cloudinit/sync-setup
+	$(script_to_string)
+lib/protocol/cloudinit/join_script.c: lib/protocol/cloudinit/tccp-join
+	$(script_to_string)
+lib/protocol/cloudinit/names_script.c: lib/protocol/cloudinit/tccp-names
+	$(script_to_string)
+lib/protocol/cloudinit/peers_script.c: lib/protocol/cloudinit/tccp-peers
 	$(script_to_string)
 
 lib_protocol_libprotocol_a_SOURCES = \

@@ -57,9 +57,10 @@ static enum status volume_write(int fd, const struct boot_volume_content *conten
                : STATUS_IO;
 }
 
-static enum status volume_make(struct vm_entry *entry, const struct ordered_guest *ordered,
-                               struct view key)
+static enum status volume_make(struct vm_entry *entry, const struct launch_order *order,
+                               struct view key, struct refusal *refusal)
 {
+    const struct ordered_guest *ordered = order->guest;
     const struct guest_setup *setup = ordered->request.guest;
     const struct policy_change *change = &ordered->change;
     struct entry_guest *guest = entry->guest;
@@ -85,6 +86,14 @@ static enum status volume_make(struct vm_entry *entry, const struct ordered_gues
         content.data.user_data = (struct view){0};
         content.networks_number = content.user_data_number = 0;
         content.is_changed = false;
+    } else if (guest->private_network[0]) {
+        content.private_network = guest->private_network;
+    }
+    /* Without that key, whoever has the seed could pose as any of its peers. */
+    if (content.private_network && launch_order_has_share(order) &&
+        content.data.preshared_key.size == 0) {
+        return refuse(refusal, REFUSAL_ORDER,
+                      "it has a key share, but no preshared key for its private network");
     }
     guest->volume_fd = memfd_create("boot-data", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     return guest->volume_fd >= 0 ? volume_write(guest->volume_fd, &content) : STATUS_IO;
@@ -246,6 +255,26 @@ static enum status first_order_take(struct vm_entry *entry, const struct ordered
     return STATUS_OK;
 }
 
+/* The policy alone decides on membership. The format and the NICs are the coordinator's choice, and
+ * must not leave a member without its tunnel. */
+static enum status membership_take(struct entry_guest *guest, const struct launch_policy *policy,
+                                   struct refusal *refusal)
+{
+    const bool is_member = policy->private_network[0] != '\0';
+
+    if (is_member && (!guest_format_has(guest->version, FEATURE_PRIVATE_NETWORK) ||
+                      guest->card_count == 0 || guest->cards[0].ip4.own.address.size == 0)) {
+        return refuse(refusal, REFUSAL_ORDER,
+                      "its VM format or its first NIC does not allow a private network");
+    }
+    memcpy(guest->private_network, policy->private_network, sizeof guest->private_network);
+    for (unsigned i = 0; i < guest->card_count; i++) {
+        guest->cards[i].drops_private_range = is_member;
+        guest->cards[i].admits_tunnel = is_member && i == 0;
+    }
+    return STATUS_OK;
+}
+
 struct guest_origin guest_origin_of(const struct ordered_guest *ordered)
 {
     return (struct guest_origin){ordered->version,
@@ -260,13 +289,14 @@ struct digest entry_rescue_digest(const struct launch_order *order)
 }
 
 enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_order *order,
-                                struct refusal *refusal)
+                                const struct launch_policy *policy, struct refusal *refusal)
 {
     struct entry_guest *guest = guest_of(entry);
 
     if (!guest->is_ordered) {
         guest->rescue = entry_rescue_digest(order);
         TRY(first_order_take(entry, order->guest));
+        TRY(membership_take(guest, policy, refusal));
         guest->is_ordered = true;
     }
     owners_take(entry, bytes_view(&order->guest->owner_list));
@@ -276,7 +306,7 @@ enum status entry_guest_ordered(struct vm_entry *entry, const struct launch_orde
 }
 
 enum status entry_guest_keyed(struct vm_entry *entry, const struct launch_order *order,
-                              struct view key)
+                              struct view key, struct refusal *refusal)
 {
     struct entry_guest *guest = entry->guest;
 
@@ -290,7 +320,7 @@ enum status entry_guest_keyed(struct vm_entry *entry, const struct launch_order 
     }
     secret_free(&guest->key);
     TRY(secret_copy(key, &guest->key));
-    TRY(entry->is_held ? console_key(entry) : volume_make(entry, order->guest, key));
+    TRY(entry->is_held ? console_key(entry) : volume_make(entry, order, key, refusal));
     return vm_box_key(key, BOX_LAST_WORDS, &entry->record.vm, &guest->last_words_key);
 }
 

@@ -93,6 +93,7 @@ struct entry_guest {
     struct guest_origin origin;
     unsigned version, card_count;
     struct guest_card cards[GUEST_CARD_COUNT_MAX];
+    char private_network[NAME_LENGTH_MAX + 1]; /* of its policy */
     uint64_t disk_size;
     struct secret last_words_key;
     struct vm_owners owners;
@@ -295,10 +296,11 @@ struct digest entry_rescue_digest(const struct launch_order *order);
 /* What the order says of it; its cards are made, or looked after from now on. */
 WARN_UNUSED enum status entry_guest_ordered(struct vm_entry *entry,
                                             const struct launch_order *order,
+                                            const struct launch_policy *policy,
                                             struct refusal *refusal);
 /* Follows that once K_VM is known, for all that needs the key. */
 WARN_UNUSED enum status entry_guest_keyed(struct vm_entry *entry, const struct launch_order *order,
-                                          struct view key);
+                                          struct view key, struct refusal *refusal);
 struct guest_origin guest_origin_of(const struct ordered_guest *ordered);
 /* The machine of its manifest and cards. */
 struct guest_machine entry_machine(const struct vm_entry *entry,

@@ -107,8 +107,9 @@ static void note_order(struct vm_entry *entry, const struct launch_order *order,
     const struct image_manifest *booted = rescue ? &rescue->manifest : &order->manifest;
     struct guest_machine machine = launch_order_machine(order);
 
-    machine.has_token_port =
-        !rescue && policy->health.token_needs && guest_format_has(machine.version, FEATURE_TOKENS);
+    machine.has_token_port = !rescue &&
+                             (policy->health.token_needs || policy->private_network[0]) &&
+                             guest_format_has(machine.version, FEATURE_TOKENS);
     entry->tokens.is_enabled = machine.has_token_port;
     entry->launched = (struct launched){
         .order = order->digest,
@@ -250,10 +251,10 @@ static void begin(struct vm_entry *entry, const struct launch_order *order,
         status = migration_key_set(entry, order, secret->key);
     }
     if (status == STATUS_OK && order->guest) {
-        status = entry_guest_ordered(entry, order, &refusal);
+        status = entry_guest_ordered(entry, order, policy, &refusal);
     }
     if (status == STATUS_OK && order->guest) {
-        status = entry_guest_keyed(entry, order, secret->key);
+        status = entry_guest_keyed(entry, order, secret->key, &refusal);
     }
     if (status != STATUS_OK) {
         entry_fail(entry, "its keys, boot data or NICs", status, &refusal);
@@ -270,7 +271,8 @@ static void take_order_again(struct vm_entry *entry, const struct launch_order *
                              const struct launch_policy *policy)
 {
     struct refusal refusal = {0};
-    enum status status = order->guest ? entry_guest_ordered(entry, order, &refusal) : STATUS_OK;
+    enum status status =
+        order->guest ? entry_guest_ordered(entry, order, policy, &refusal) : STATUS_OK;
 
     if (status == STATUS_OK) {
         status = disks_order(entry, order, (struct view){0}, &refusal);
@@ -305,7 +307,7 @@ static void take_key_again(struct vm_entry *entry, const struct launch_order *or
         status = disks_order(entry, order, secret->key, &refusal);
     }
     if (status == STATUS_OK && order->guest) {
-        status = entry_guest_keyed(entry, order, secret->key);
+        status = entry_guest_keyed(entry, order, secret->key, &refusal);
     }
     if (status != STATUS_OK) {
         log_vm_refusal("keys-not-derived", &order->header.vm, status, &refusal);

@@ -4,6 +4,7 @@
 #include "lib/base/text.h"
 #include "lib/protocol/cloudinit/iso9660.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
+#include "lib/protocol/net/private_network.h"
 #include "lib/protocol/types/guest_platform.h"
 
 #include <inttypes.h>
@@ -14,10 +15,15 @@
 enum {
     SOURCE_TABLE_FIRST = 100,      /* plus the NIC's number; also the priority of its rule */
     FALLBACK_METRIC_FIRST = 30000, /* likewise; above what network managers give their routes */
+    TUNNEL_OVERHEAD = 80,          /* the bytes that wg-quick allows for WireGuard's headers */
 };
 
-/* The build makes these from the files sync-setup, tccp-clock, tccp-token and update-ssh-keys. */
+/* The build makes these from the scripts in this directory. */
 extern const char sync_script[], clock_script[], token_script[], keys_script[];
+extern const char join_script[], names_script[], peers_script[];
+
+#define PRESHARED_KEY_FILE "tccp-psk"
+#define MOUNT_POINT "/run/tccp-volume"
 
 /* The file that is being written, in its place on the volume. */
 struct file {
@@ -272,18 +278,38 @@ static void add_source_routes(struct file *file, const struct guest_card *cards,
                ip_address_show(&address->own.address).text, table, table);
 }
 
-static enum status write_token_script(struct file *file,
-                                      UNUSED const struct boot_volume_content *content)
+static enum status write_private_settings(struct file *file,
+                                          const struct boot_volume_content *content)
 {
-    add(file, view_string(token_script));
+    const struct guest_card *first = &content->cards[0];
+    const struct ip_address address = private_address_of(&first->ip4.own.address);
+
+    add_format(file, "network=%s\naddress=%s\nmtu=%d\npreshared_key=%s\nnameservers='",
+               content->private_network, ip_address_show(&address).text,
+               (first->mtu ?: CARD_MTU_DEFAULT) - TUNNEL_OVERHEAD,
+               content->data.preshared_key.size > 0 ? PRESHARED_KEY_FILE : "");
+    for (unsigned i = 0; i < content->card_count; i++) {
+        for (unsigned j = 0; j < content->cards[i].dns_count; j++) {
+            add_format(file, " %s", ip_address_show(&content->cards[i].dns[j]).text);
+        }
+    }
+    add_format(file, "'\n");
     return STATUS_OK;
 }
 
-static enum status write_clock_script(struct file *file,
-                                      UNUSED const struct boot_volume_content *content)
+static enum status write_preshared_key(struct file *file, const struct boot_volume_content *content)
 {
-    add(file, view_string(clock_script));
+    add(file, content->data.preshared_key);
     return STATUS_OK;
+}
+
+/* The volume holds keys, so only root may read it. */
+static void add_join(struct file *file)
+{
+    add_format(file,
+               "    mkdir -p " MOUNT_POINT "\n"
+               "    mount -t iso9660 -o ro,mode=0400,dmode=0500 LABEL=CIDATA " MOUNT_POINT "\n"
+               "    sh " MOUNT_POINT "/tccp-join\n");
 }
 
 static void add_installer(struct file *file, const char *path, const char *script)
@@ -361,6 +387,9 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
             add_source_routes(file, content->cards, i, false);
             add_source_routes(file, content->cards, i, true);
         }
+        if (content->private_network) {
+            add_join(file);
+        }
         if (content->has_token_port) {
             add_installer(file, "/usr/local/bin/tccp-token", token_script);
         }
@@ -378,13 +407,25 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
 
 enum status boot_volume_make(const struct boot_volume_content *content, uint8_t *volume)
 {
-    static const struct {
+    const bool is_member = content->private_network != NULL;
+    const struct {
         const char *name;
+        bool is_present;
+        const char *script; /* its text, if it has no function */
         enum status (*write)(struct file *file, const struct boot_volume_content *content);
     } kinds[] = {
-        {"meta-data", write_meta_data},     {"network-config", write_network_config},
-        {"tccp-clock", write_clock_script}, {"tccp-token", write_token_script},
-        {"user-data", write_user_data},     {"vendor-data", write_vendor_data},
+        {"meta-data", true, .write = write_meta_data},
+        {"network-config", true, .write = write_network_config},
+        {"tccp-clock", guest_format_has(content->version, FEATURE_CLOCK), .script = clock_script},
+        {"tccp-join", is_member, .script = join_script},
+        {"tccp-names", is_member, .script = names_script},
+        {"tccp-network", is_member, .write = write_private_settings},
+        {"tccp-peers", is_member, .script = peers_script},
+        {PRESHARED_KEY_FILE, is_member && content->data.preshared_key.size > 0,
+         .write = write_preshared_key},
+        {"tccp-token", content->has_token_port, .script = token_script},
+        {"user-data", true, .write = write_user_data},
+        {"vendor-data", true, .write = write_vendor_data},
     };
     struct iso_file files[ARRAY_SIZE(kinds)];
     size_t sector = ISO_FIRST_FILE_SECTOR, count = 0;
@@ -393,12 +434,14 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
         uint8_t *begin = volume + sector * ISO_SECTOR_SIZE;
         struct file file = {.at = begin, .end = volume + BOOT_VOLUME_SIZE};
 
-        if ((kinds[i].write == write_token_script && !content->has_token_port) ||
-            (kinds[i].write == write_clock_script &&
-             !guest_format_has(content->version, FEATURE_CLOCK))) {
+        if (!kinds[i].is_present) {
             continue;
         }
-        TRY(kinds[i].write(&file, content));
+        if (kinds[i].write) {
+            TRY(kinds[i].write(&file, content));
+        } else {
+            add(&file, view_string(kinds[i].script));
+        }
         if (file.is_cut) {
             return STATUS_TOO_LARGE;
         }

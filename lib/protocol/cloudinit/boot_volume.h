@@ -7,6 +7,12 @@
  *     network-config  each card by its MAC: the coordinator's addresses, or DHCP
  *     tccp-clock      from version 4 on: the script, which vendor-data installs and starts
  *     tccp-token      only for a VM with a token port: the script, which vendor-data installs
+ *     tccp-network    only for a member of a private network: its settings, as shell variables
+ *     tccp-join       likewise: the script, which vendor-data runs from the mounted volume
+ *     tccp-names      likewise: the DNS server, which that starts
+ *     tccp-peers      likewise: the script that configures WireGuard, which that starts too
+ *     tccp-psk        the preshared key of a member that has one. It is not in vendor-data, which
+ *                     cloud-init copies to the guest's disk.
  *     user-data       the owner's bytes, as they are
  *     vendor-data     the SSH host key; from version 3 on, the routes of further NICs; after a
  *                     change, the script update-ssh-keys; from version 5 on, sync-setup
@@ -28,10 +34,11 @@ struct boot_volume_content {
     unsigned card_count;
     unsigned version; /* the guest version; 0 means 2 */
     bool has_token_port;
-    uint64_t networks_number;  /* of the policy change that last altered its NICs, or 0 */
-    uint64_t user_data_number; /* likewise for its user data */
-    bool is_changed;           /* `data` comes from a policy change. */
-    struct view launch_keys;   /* the SSH keys of the launch */
+    const char *private_network; /* NULL, or its name; the first card then has an IPv4 address */
+    uint64_t networks_number;    /* of the policy change that last altered its NICs, or 0 */
+    uint64_t user_data_number;   /* likewise for its user data */
+    bool is_changed;             /* `data` comes from a policy change. */
+    struct view launch_keys;     /* the SSH keys of the launch */
 };
 
 /* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. Any real SSH

@@ -39,6 +39,8 @@ enum status guest_card_build(const struct guest_card *card, struct bytes *ret_by
     message.rate = card->rate;
     message.open = card->is_open;
     message.mtu = card->mtu;
+    message.drops_private_range = card->drops_private_range;
+    message.admits_tunnel = card->admits_tunnel;
     TRY(protobuf_pack(&message.base, CARD_SIZE_MAX, &bytes));
     TRY(guest_card_parse(bytes_view(&bytes), &again));
     *ret_bytes = TAKE(bytes);
@@ -90,6 +92,8 @@ enum status guest_card_parse(struct view bytes, struct guest_card *ret_card)
     card.rate = message->rate;
     card.is_open = message->open;
     card.mtu = (uint16_t)message->mtu;
+    card.drops_private_range = message->drops_private_range;
+    card.admits_tunnel = message->admits_tunnel;
     *ret_card = card;
     return STATUS_OK;
 }

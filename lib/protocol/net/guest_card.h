@@ -30,6 +30,8 @@ struct guest_card {
     uint64_t rate; /* bits a second, each way; 0: no limit */
     bool is_open;  /* the network's other cards reach it whatever the firewall says */
     uint16_t mtu;  /* 0: CARD_MTU_DEFAULT */
+    /* The agent sets these for a member of a private network, whatever the coordinator has sent. */
+    bool drops_private_range, admits_tunnel;
 };
 
 /* A Card of proto/vm.proto. STATUS_MALFORMED for whatever is outside the limits above. */

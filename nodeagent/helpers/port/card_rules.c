@@ -10,6 +10,7 @@
 #include "nodeagent/helpers/port/card_rules.h"
 
 #include "lib/base/text.h"
+#include "lib/protocol/net/private_network.h"
 
 #define ETHER_TO "@ll,0,48"
 #define ETHER_FROM "@ll,48,48"
@@ -41,8 +42,10 @@ enum {
     UDP_PEER_COUNT_MAX = 16384, /* of a card and a family */
     UDP_PEER_TIMEOUT_S = 180,
     EPHEMERAL_PORT_FIRST = 32768,
-    IP6_SOURCE_AT = 64, /* bits */
-    ND_TARGET_AT = 64,  /* bits */
+    IP4_SOURCE_AT = 96,       /* bits */
+    IP4_DESTINATION_AT = 128, /* bits */
+    IP6_SOURCE_AT = 64,       /* bits */
+    ND_TARGET_AT = 64,        /* bits */
     INTERFACE_ID_SIZE = 8,
 };
 
@@ -72,12 +75,27 @@ static void add_hook(const struct rules *rules, const char *name, const char *ho
         hook, rules->tap.text, priority, policy);
 }
 
+/* These packets may travel only inside the tunnel. If a route or a missing module sends them to a
+ * NIC, they get no further. */
+static void add_private_range(const struct rules *rules)
+{
+    const struct ip_prefix range = PRIVATE_RANGE;
+    char prefix[HEX_SIZE(PRIVATE_PREFIX_LENGTH / 8)];
+
+    hex_encode((struct view){range.address.bytes, PRIVATE_PREFIX_LENGTH / 8}, prefix);
+    ADD(rules, IS_IP4 " @nh,%d,%d 0x%s drop\n", IP4_SOURCE_AT, range.length, prefix);
+    ADD(rules, IS_IP4 " @nh,%d,%d 0x%s drop\n", IP4_DESTINATION_AT, range.length, prefix);
+}
+
 /* The policy alone would not do: when the kernel creates a chain, its rules take effect before its
  * policy does. In between, frames that no rule accepts would get the mark and pass. */
 static void add_filter_hook(const struct rules *rules, const char *name, const char *hook,
                             const char *first_chain)
 {
     add_hook(rules, name, hook, -502, "drop");
+    if (rules->card->drops_private_range) {
+        add_private_range(rules);
+    }
     ADD(rules, "meta mark set " PASSED "\njump %s\ndrop\n}\n", first_chain);
 }
 
@@ -283,6 +301,9 @@ static void add_to_card(const struct rules *rules)
     ADD(rules, ODD_FRAGMENTS4 LATER_FRAGMENTS4 "%sjump needs4\n", begun);
     ADD(rules, "icmp type { echo-reply, destination-unreachable, time-exceeded, "
                "parameter-problem } accept\n");
+    if (rules->card->admits_tunnel) {
+        ADD(rules, "udp dport %d accept\n", PRIVATE_UDP_PORT);
+    }
     add_firewall(rules, &ip4);
 
     ADD(rules, "chain to_ip6 {\n");
