@@ -141,6 +141,7 @@ static enum status list_replace(struct peer_list *list, const struct peer *peers
     OWN(writer) struct writer text = writer_new(MEMBERS_SIZE_MAX);
     struct bytes members;
 
+    ASSERT(count > 0); /* The VM that asks is a member. */
     for (const struct peer *peer = peers; peer < peers + count; peer++) {
         const uint8_t *address = peer->facts.address;
 
@@ -242,7 +243,7 @@ const struct peer_list *peer_lists_get(struct peer_lists *lists, const struct re
     while ((list = table_first(&lists->table)) && list->checked_s + UNUSED_LIFETIME_S < steady_s) {
         list_drop(lists, list);
     }
-    strcpy(network.name.text, vm->policy.private_network);
+    (void)snprintf(network.name.text, sizeof network.name.text, "%s", vm->policy.private_network);
     list = table_find(&lists->table, &network);
     if (!list) {
         list = calloc(1, sizeof *list);

@@ -127,3 +127,24 @@ TEST(replies_that_the_guest_does_not_read_are_dropped_whole)
     }
     assert_in_range(count, 1, REPLY_COUNT - 1);
 }
+
+TEST(a_request_for_peers_is_relayed_and_the_longest_lists_arrive_whole)
+{
+    enum { REPLY_COUNT = 1000 };
+    static char list[TOKEN_REPLY_SIZE_MAX - sizeof "1 ok \n" + 1], line[TOKEN_REPLY_SIZE_MAX - 1];
+    Tccp__TokenReply reply = {.id = (char[]){"1"}, .token = list};
+    unsigned count = 0;
+    ssize_t size;
+
+    assert_true(guest_writes("1 +peers1 0123456789abcdef\n"));
+    assert_string_equal(next_request(), "1|+peers1|0123456789abcdef");
+    memset(list, 'x', sizeof list - 1);
+    for (unsigned i = 0; i < REPLY_COUNT; i++) {
+        token_port_reply(world.port, &reply);
+    }
+    for (; (size = read(world.guest, line, sizeof line)) > 0; count++) {
+        assert_int_equal(size, sizeof line);
+        assert_int_equal(line[size - 1], '\n');
+    }
+    assert_true(count > 0);
+}

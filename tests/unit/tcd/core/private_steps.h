@@ -40,7 +40,7 @@ static inline struct command launch_in(const char *network, unsigned vm, unsigne
 
     command.launch_authorized.guest.traits.version = GUEST_VERSION_LATEST;
     command.launch_authorized.guest.networks[0] = (struct core_name){"dmz"};
-    strcpy(command.launch_authorized.policy.private_network, network);
+    memcpy(command.launch_authorized.policy.private_network, network, strlen(network) + 1);
     return command;
 }
 

@@ -39,7 +39,7 @@ static struct command by(uint64_t customer, struct command launch)
 static struct command named(const char *name, struct command launch)
 {
     launch.launch_authorized.name = (struct core_name){{0}};
-    strcpy(launch.launch_authorized.name.text, name);
+    memcpy(launch.launch_authorized.name.text, name, strlen(name) + 1);
     return launch;
 }
 
@@ -63,7 +63,7 @@ static struct command moving_to(const char *network, unsigned number)
     struct command command = fixture_policy_change(vm(number));
 
     memset(command.policy_changed.policy.private_network, 0, NAME_LENGTH_MAX + 1);
-    strcpy(command.policy_changed.policy.private_network, network);
+    memcpy(command.policy_changed.policy.private_network, network, strlen(network) + 1);
     return command;
 }
 
