@@ -23,7 +23,7 @@ enum {
 _Static_assert(HEAD_SIZE_MAX + MEMBERS_SIZE_MAX + 128 < TOKEN_REPLY_SIZE_MAX,
                "a reply needs room for the longest list, the VM's id and the request's id");
 
-/* All that a member's part of the list follows from. It is compared as bytes. */
+/* All that a member's part of the list follows from. */
 struct peer_facts {
     struct digest vm;
     uint64_t start_generation; /* 0: it is not listed */
@@ -97,12 +97,10 @@ enum token_decision peer_list_decide(const struct registry *registry, const stru
 static void facts_read(const struct registry *registry, const struct vm *vm,
                        struct peer_facts *ret_facts)
 {
-    memset(ret_facts, 0, sizeof *ret_facts);
-    ret_facts->vm = vm->id;
+    *ret_facts = (struct peer_facts){.vm = vm->id, .name = vm->name};
     if (private_condition_of(registry, vm) == PRIVATE_LISTED) {
         ret_facts->start_generation = vm->start_generation;
     }
-    ret_facts->name = vm->name;
     memcpy(ret_facts->address, vm->guest.cards[0].addresses[FAMILY_IP4].bytes, IP4_SIZE);
 }
 
@@ -117,8 +115,11 @@ static const struct peer *peer_find(const struct peer_list *list, const struct p
     const struct peer *peer =
         list->count > 0 ? bsearch(&facts->vm, list->peers, list->count, sizeof *peer, peer_compare)
                         : NULL;
+    const bool is_same = peer && peer->facts.start_generation == facts->start_generation &&
+                         strcmp(peer->facts.name.text, facts->name.text) == 0 &&
+                         memcmp(peer->facts.address, facts->address, IP4_SIZE) == 0;
 
-    return peer && memcmp(&peer->facts, facts, sizeof *facts) == 0 ? peer : NULL;
+    return is_same ? peer : NULL;
 }
 
 static enum status public_key_derive(const struct authority *authority, struct peer *peer)
