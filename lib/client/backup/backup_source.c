@@ -79,6 +79,10 @@ static enum status second_unlock(const struct owned_vm *vm, const Tccp__LastingD
         client_alert(vm->client, "disk-maker-unknown", "%s; check that it is really yours",
                      ret_refusal->detail);
     }
+    if (disk_key_check_launcher(&key, vm, ret_refusal) != STATUS_OK) {
+        client_alert(vm->client, "vm-launcher-unknown", "%s; check that the VM is really yours",
+                     ret_refusal->detail);
+    }
     source->id = key.id;
     source->key = TAKE(key.key);
     return disk_origin_open(bytes_view(&key.origin), secret_view(&source->key), &key.id,

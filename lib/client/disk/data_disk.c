@@ -112,7 +112,7 @@ static enum exit_code owners_follow(const struct attach_job *job)
     client_warn(session_context(job->session), "disk-owners-changed",
                 "the disk %s gets the owners of %s; its former administrators still know its key",
                 job->key.name, job->vm.name);
-    return owners_change_disk(&(struct owner_job){.session = job->session},
+    return owners_change_disk(&(struct owner_job){.session = job->session}, &job->vm,
                               digest_view(&job->key.id), &draft);
 }
 
@@ -213,6 +213,11 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
             client, goal.what, &refusal,
             "attach it to a VM like its last one; `tccpctl vm rekey` of that VM, with --share or "
             "--no-share, then copies it under a new key");
+    }
+    if (disk_key_check_launcher(&job.key, &job.vm, &refusal) != STATUS_OK) {
+        return client_refuse_with(client, goal.what, &refusal,
+                                  "if you know and trust that key, `tccpctl vm rekey` replaces the "
+                                  "VM by one that you have launched");
     }
     if (owner_table_find(&job.key.owners.table, &job.key.stranger).role == OWNER_ADMIN) {
         client_alert(client, "disk-key-shared",

@@ -154,6 +154,26 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
     return STATUS_OK;
 }
 
+enum status disk_key_check_launcher(const struct disk_key *key, const struct owned_vm *vm,
+                                    struct refusal *ret_refusal)
+{
+    const struct digest launcher = sha256(bytes_view(&vm->request.guest->owners[0].key));
+
+    if (!key->needs_share || is_admin(&key->owners.table, &launcher) ||
+        digest_equal(&key->maker, &launcher)) {
+        return STATUS_OK;
+    }
+    return refuse(ret_refusal, REFUSAL_NOT_AUTHORIZED,
+                  "%s was launched by the key %s, which is not an administrator of the disk %s",
+                  vm->name, hex_short(digest_view(&launcher)).text, key->name);
+}
+
+bool disk_key_may_follow_owners(const struct disk_key *key, const struct owned_vm *vm)
+{
+    return disk_key_check_launcher(key, vm, NULL) == STATUS_OK ||
+           !owner_table_has_admin_not_in(&vm->owners.table, &key->owners.table);
+}
+
 enum status disk_key_check_share(const struct disk_key *key, const struct owned_vm *vm,
                                  struct refusal *ret_refusal)
 {

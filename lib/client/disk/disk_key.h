@@ -37,6 +37,14 @@ WARN_UNUSED enum status disk_key_unlock(const struct client_session *session,
  * has chosen, and no stranger's VM is to get the key. *key as above. */
 WARN_UNUSED enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *disk,
                                       struct disk_key *key, struct refusal *refusal);
+/* SHARE-7: the coordinator can make up a VM, with any share and any owner list, and list it under
+ * any name. A disk for VMs with a share therefore trusts only a VM that its maker or one of its
+ * administrators has launched. Refusal: NOT_AUTHORIZED. */
+WARN_UNUSED enum status disk_key_check_launcher(const struct disk_key *key,
+                                                const struct owned_vm *vm,
+                                                struct refusal *ret_refusal);
+/* Whether the disk may get the administrators of a VM to which it is listed as attached. */
+bool disk_key_may_follow_owners(const struct disk_key *key, const struct owned_vm *vm);
 /* SHARE-7: whether a disk that was opened may go to this VM. A VM without a share would give the
  * key to the coordinator, and one with a share must use no key that the coordinator knows. There is
  * no exception, because the coordinator could hide any later record of it. Refusal: NOT_AUTHORIZED.

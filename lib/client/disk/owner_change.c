@@ -10,6 +10,7 @@
 /* Either the owners of another draft, or the removal or replacement of one key. */
 struct owner_edit {
     const struct owner_draft *model;
+    const struct owned_vm *vm; /* whose draft that is */
     const struct digest *key_id;
     struct view successor;
 };
@@ -56,6 +57,13 @@ static enum exit_code disk_edit(const struct owner_job *job, const Tccp__Lasting
     CLIENT_TRY(client_check_either(session_context(job->session),
                                    phrase_of("open the disk %s", disk->name).text, status,
                                    &refusal));
+    if (edit->vm && !disk_key_may_follow_owners(&key, edit->vm)) {
+        client_alert(session_context(job->session), "disk-owners-differ",
+                     "the disk %s keeps its owners, because none of them has launched %s, and that "
+                     "has administrators whom the disk lacks",
+                     key.name, edit->vm->name);
+        return EXIT_DONE;
+    }
     draft = owner_draft_begin(&key.owners, protobuf_view(disk->owner_table),
                               disk->owner_number_floor, secret_view(&key.key));
     draft.replaces_memory = key.has_other_owners;
@@ -83,14 +91,14 @@ static enum exit_code disk_ask(const struct owner_job *job, struct view id,
     return EXIT_DONE;
 }
 
-enum exit_code owners_change_disk(const struct owner_job *job, struct view id,
-                                  const struct owner_draft *draft)
+enum exit_code owners_change_disk(const struct owner_job *job, const struct owned_vm *vm,
+                                  struct view id, const struct owner_draft *draft)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
     const Tccp__LastingDisk *disk;
 
     CLIENT_TRY(disk_ask(job, id, &response, &disk));
-    return disk ? disk_edit(job, disk, &(struct owner_edit){.model = draft}) : EXIT_DONE;
+    return disk ? disk_edit(job, disk, &(struct owner_edit){.model = draft, .vm = vm}) : EXIT_DONE;
 }
 
 /* --- VMs --- */
@@ -130,7 +138,7 @@ static enum exit_code attached_disk_change(const struct owner_job *job, const st
     const struct owner_table owners = listed_disk_owners(disk);
 
     if (owner_table_find(&owners, &caller).role == OWNER_ADMIN) {
-        return owners_change_disk(job, protobuf_view(disk->id), draft);
+        return owners_change_disk(job, vm, protobuf_view(disk->id), draft);
     }
     if (!owner_table_same_roles(&owners, &draft->table)) {
         client_alert(session_context(job->session), "disk-owners-differ",

@@ -33,8 +33,8 @@ struct owner_job {
 enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_vm *vm,
                                 const struct owner_draft *draft);
 /* Gives the draft's owners to one data disk. */
-enum exit_code owners_change_disk(const struct owner_job *job, struct view id,
-                                  const struct owner_draft *draft);
+enum exit_code owners_change_disk(const struct owner_job *job, const struct owned_vm *vm,
+                                  struct view id, const struct owner_draft *draft);
 
 /*
  * Removes a key from every VM and disk that the caller administers. With `successor`, a public key,

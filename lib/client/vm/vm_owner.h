@@ -53,6 +53,13 @@ WARN_UNUSED enum status owned_vm_unlock(const struct client_session *session,
 WARN_UNUSED enum status owned_vm_open_secret(struct owned_vm *owned, const struct scope *of_launch,
                                              struct view owner_list, struct refusal *refusal);
 
+/* Whether a listed VM may be shown with its key share. Only the coordinator says that the first
+ * owner has replaced the key that launched it, and that key could be the coordinator's own. */
+static inline bool owned_vm_shows_share(const struct owned_vm *owned)
+{
+    return guest_setup_has_share(owned->request.guest) && owned->status->launch_key.len == 0;
+}
+
 /* Its present boot data, as boot_data_open() gives it. */
 WARN_UNUSED enum status owned_vm_open_boot_data(const struct owned_vm *owned,
                                                 struct bytes *ret_plaintext,

@@ -314,6 +314,7 @@ enum exit_code vm_wait_answering(struct client_session *session, const Tccp__VmS
                                               .until = "has its key share",
                                               .look = look_for_share,
                                               .argument = &watch,
+                                              .takes_end = true,
                                               .takes_suspension = true,
                                               .share = turn});
 }

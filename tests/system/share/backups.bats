@@ -82,6 +82,10 @@ restore_has_marker() {
     # A command that waits answers for its own VM.
     service_stop
     back_up db --full
+    customer vm backup create db --no-wait
+    eventually 60 n1 tc1 -- backup_waits db
+    [ "$(customer_json .released vm share answer db)" = true ]
+    eventually 60 n1 tc1 -- backups_are db "full increment increment increment full increment"
 }
 
 @test "a restore keeps the share, the data disks and their origins, also after the VM is deleted" {

@@ -214,3 +214,35 @@ TEST(a_vm_with_a_share_gets_no_disk_that_the_coordinator_has_made)
     assert_ok(disk_key_open(vm, &disk, &opened, NULL));
     assert_status(disk_key_check_share(&opened, vm, NULL), STATUS_REFUSED);
 }
+
+TEST(a_vm_that_the_coordinator_has_made_up_gets_neither_a_disk_nor_its_owners_in)
+{
+    const struct vm_fixture *fixture = *state;
+    const Tccp__VmStatus status = TCCP__VM_STATUS__INIT;
+    OWN(disk_key) struct disk_key made = {0}, opened = {0};
+    struct held_vm room;
+    const struct owned_vm *vm = vm_of(fixture, fixture->cust_sign, NULL, &room);
+    const struct digest stranger = sha256(private_key_spki(fixture->stranger));
+    Tccp__LastingDisk disk;
+
+    share_set(&room, true);
+    assert_ok(disk_key_make(vm, "data", &made));
+    disk = listed(&made);
+    vm = vm_of(fixture, fixture->stranger, fixture->cust_sign, &room);
+    share_set(&room, true);
+    room.owned.owner = fixture->cust_sign;
+    room.owned.owners.table.number = 1;
+    room.owned.status = &status;
+    assert_ok(disk_key_open(vm, &disk, &opened, NULL));
+    assert_status(disk_key_check_launcher(&opened, vm, NULL), STATUS_REFUSED);
+    assert_false(disk_key_may_follow_owners(&opened, vm));
+
+    /* A launcher who has left still knows K_VM, but gets nothing from a change of owners. */
+    assert_true(owner_table_set(&room.owned.owners.table, &stranger, OWNER_NONE));
+    assert_status(disk_key_check_launcher(&opened, vm, NULL), STATUS_REFUSED);
+    assert_true(disk_key_may_follow_owners(&opened, vm));
+
+    vm = vm_of(fixture, fixture->cust_sign, fixture->peer_sign, &room);
+    assert_ok(disk_key_check_launcher(&opened, vm, NULL));
+    assert_true(disk_key_may_follow_owners(&opened, vm));
+}

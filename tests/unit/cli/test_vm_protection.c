@@ -20,7 +20,8 @@ struct cloud {
     struct proof_fields fields;
     uint8_t key[VM_KEY_SIZE]; /* with which the node proves the VM */
     Tccp__VmStatus vm;
-    const char *listed_name; /* in lists, but not in the answer about the VM itself */
+    const char *listed_name;            /* in lists, but not in the answer about the VM itself */
+    const struct private_key *launcher; /* NULL: the user, who is otherwise the second owner */
     bool withholds_proof, has_share;
     unsigned proof_count;
     struct said said;
@@ -66,16 +67,17 @@ static void share_add(const struct cloud *cloud, const struct public_key *servic
 static void request_make(struct cloud *cloud)
 {
     static const char passphrase[VM_PASSPHRASE_SIZE] = "of the image's disk";
-    const struct view owner_key = private_key_spki(cloud->world->user);
-    const struct signer signer = signer_of_key(cloud->world->user);
+    const struct view owner_key = private_key_spki(cloud->launcher ?: cloud->world->user);
+    const struct signer signer = signer_of_key(cloud->launcher ?: cloud->world->user);
     OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
     OWN(bytes) struct bytes manifest = {0}, signature = {0};
-    OWN(public_key) struct public_key *owner = NULL;
+    OWN(public_key) struct public_key *owner = NULL, *user = NULL;
     struct proof_fields *fields = &cloud->fields;
 
     assert_non_null(setup);
     *setup = (struct guest_setup){.network_count = 1, .networks = {"lan"}, .allow = "tcp/22"};
     assert_ok(public_key_parse(owner_key, &owner));
+    assert_ok(private_key_public(cloud->world->user, &user));
     assert_ok(image_manifest_build(&cloud->manifest, &manifest));
     assert_ok(image_manifest_sign(bytes_view(&manifest), &cloud->scope.perimeter_id, &signer,
                                   &signature));
@@ -88,8 +90,8 @@ static void request_make(struct cloud *cloud)
                                                        .key = VIEW_OF_ARRAY(cloud->key),
                                                        .image_key = VIEW_OF_ARRAY(passphrase),
                                                        .boot_data = view_string("boot data"),
-                                                       .owner_count = 1,
-                                                       .owners = {owner}},
+                                                       .owner_count = cloud->launcher ? 2 : 1,
+                                                       .owners = {owner, user}},
                                &cloud->scope, &(struct guest_entropy){.envelopes = {{1}}}));
     if (cloud->has_share) {
         share_add(cloud, owner, setup);
@@ -344,6 +346,24 @@ TEST_WITH(a_signed_share_is_shown_with_and_without_a_proof, set_up, tear_down)
     assert_int_equal(cloud->proof_count, 1);
     cloud->vm.share_service.len = 0;
     assert_true(is_listed_as(cloud, "closed, share"));
+}
+
+TEST_WITH(a_vm_that_the_coordinator_has_launched_is_not_shown_with_a_share, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+    const struct digest launcher = sha256(private_key_spki(cloud->world->server));
+
+    cloud->has_share = true;
+    cloud->launcher = cloud->world->server;
+    bytes_free(&cloud->request);
+    request_make(cloud);
+    cloud->vm.share_service = world_user_id();
+    cloud->vm.launch_key = protobuf_data(digest_view(&launcher));
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(is_listed_as(cloud, "closed hosts"));
+    }
+    cloud->vm.state = protobuf_string("stopped");
+    assert_true(is_listed_as(cloud, "closed hosts"));
 }
 
 TEST(a_listed_name_cannot_hide_the_end_of_the_sentence)
