@@ -46,15 +46,24 @@ static struct digest peer_of(const struct owned_vm *vm)
 
 enum exit_code rekey_open(struct rekey *rekey, const char *word)
 {
+    struct phrase name;
     uint32_t phase;
 
     CLIENT_TRY(session_require_level(rekey->session, what, REKEY_LEVEL, "a rekey needs",
                                      "ask the operator to upgrade, or use `tccpctl vm copy`"));
     CLIENT_TRY(vm_owner_open(rekey->session, word, &rekey->old));
     phase = rekey->old.status->rekey_phase;
-    return phase == REKEY_NEW_WAITING || phase == REKEY_NEW_ACTIVE
-               ? vm_reload(rekey->session, peer_of(&rekey->old), &rekey->old)
-               : EXIT_DONE;
+    if (phase != REKEY_NEW_WAITING && phase != REKEY_NEW_ACTIVE) {
+        return EXIT_DONE;
+    }
+    /* Only the coordinator links the two, and could divert --no-share to any other VM. */
+    name = phrase_of("%s", rekey->old.name);
+    CLIENT_TRY(vm_reload(rekey->session, peer_of(&rekey->old), &rekey->old));
+    return strcmp(name.text, rekey->old.name) == 0
+               ? EXIT_DONE
+               : client_fail(session_context(rekey->session), EXIT_UNTRUSTED, "",
+                             "the coordinator says that %s replaces %s, which has another name",
+                             name.text, rekey->old.name);
 }
 
 /* `message` has the step, and what only that step needs. */

@@ -45,6 +45,7 @@ is_suspended() {
 }
 
 @test "a suspension waits for the share, and completes when that comes" {
+    eventually 60 n1 tc1 -- vm_is vault running
     customer vm suspend vault --no-wait
     guest_runs vault n1
     customer vm share answer vault

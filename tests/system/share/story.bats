@@ -36,6 +36,10 @@ has_received_more() {
     [ "$(shares_received "$1")" -gt "$2" ]
 }
 
+service_is_connected() {
+    [ "$(perimeter_json .share_service_connected vm get "$1")" = true ]
+}
+
 # Time is the subject of the test that uses this.
 has_age() {
     [ $SECONDS -gt "$1" ]
@@ -158,6 +162,7 @@ has_age() {
     [ "$(guest_pid vault "$node")" = "$qemu" ]
     guest_runs vault "$node"
     service_start
+    eventually 60 share tc1 -- service_is_connected vault
     perimeter_ctl node drain "$node" --timeout 2m
     [ "$(guest_node vault)" != "$node" ]
     guest_runs vault

@@ -1,5 +1,7 @@
 /* What `vm list` says of a VM whose coordinator has its signing key, and lies. */
+#include "cli/common/connect.h"
 #include "cli/vm/vm_commands.h"
+#include "lib/client/backup/rekey.h"
 #include "lib/client/vm/verified_memory.h"
 #include "lib/client/vm/vm_find.h"
 #include "lib/perimeter/closed_members.h"
@@ -20,6 +22,7 @@ struct cloud {
     struct proof_fields fields;
     uint8_t key[VM_KEY_SIZE]; /* with which the node proves the VM */
     Tccp__VmStatus vm;
+    const Tccp__VmStatus *other;        /* NULL, or the answer to a question about "db" */
     const char *listed_name;            /* in lists, but not in the answer about the VM itself */
     const struct private_key *launcher; /* NULL: the user, who is otherwise the second owner */
     bool withholds_proof, has_share;
@@ -97,8 +100,9 @@ static void request_make(struct cloud *cloud)
         share_add(cloud, owner, setup);
     }
     assert_ok(launch_request_make(
-        &(struct launch_request_content){"web", bytes_view(&manifest), bytes_view(&signature),
-                                         view_string("ticket"), "/srv/images", setup},
+        &(struct launch_request_content){cloud->vm.name, bytes_view(&manifest),
+                                         bytes_view(&signature), view_string("ticket"),
+                                         "/srv/images", setup},
         &cloud->scope, &signer, &cloud->request));
 }
 
@@ -151,7 +155,9 @@ static void list_answer(const struct cloud *cloud, struct connection *connection
     Tccp__VmStatus vm = cloud->vm, other = TCCP__VM_STATUS__INIT, *both[] = {&vm, &other};
     Tccp__VmsReply reply = TCCP__VMS_REPLY__INIT;
 
-    if (request->vms_list->whole) {
+    if (cloud->other && strcmp(request->vms_list->word, "db") == 0) {
+        vm = *cloud->other;
+    } else if (request->vms_list->whole) {
         vm.request = protobuf_data(bytes_view(&cloud->request));
     } else if (cloud->listed_name) {
         vm.name = protobuf_string(cloud->listed_name);
@@ -169,11 +175,17 @@ static void answer(struct member *member, struct connection *connection,
     struct cloud *cloud = member->argument;
     Tccp__AdminResponse response = TCCP__ADMIN_RESPONSE__INIT;
     Tccp__ClosedMembersReply closed = TCCP__CLOSED_MEMBERS_REPLY__INIT;
+    Tccp__StatusReply status = TCCP__STATUS_REPLY__INIT;
     Tccp__VmProof message = TCCP__VM_PROOF__INIT;
     OWN(bytes) struct bytes proof = proof_make(cloud);
 
     if (request->kind_case == TCCP__ADMIN_REQUEST__KIND_VMS_LIST) {
         list_answer(cloud, connection, request);
+    } else if (request->kind_case == TCCP__ADMIN_REQUEST__KIND_STATUS) {
+        status.level = REKEY_LEVEL;
+        response.kind_case = TCCP__ADMIN_RESPONSE__KIND_STATUS;
+        response.status = &status;
+        member_reply(connection, request, &response);
     } else if (request->kind_case == TCCP__ADMIN_REQUEST__KIND_PERIMETER_GET) {
         response.kind_case = TCCP__ADMIN_RESPONSE__KIND_PERIMETER;
         response.perimeter =
@@ -228,11 +240,11 @@ static int set_up(void **state)
         .vm = TCCP__VM_STATUS__INIT,
     };
     cloud->scope = (struct scope){cloud->world->perimeter->root.id, 1};
+    cloud->vm.name = protobuf_string("web");
     bundle_make(cloud);
     request_make(cloud);
     statement_sign(cloud, 0x3);
     cloud->vm.vm = protobuf_data(digest_view(&cloud->fields.vm));
-    cloud->vm.name = protobuf_string("web");
     cloud->vm.state = protobuf_string("running");
     cloud->vm.customer = world_user_id();
     cloud->vm.generation = 3;
@@ -364,6 +376,52 @@ TEST_WITH(a_vm_that_the_coordinator_has_launched_is_not_shown_with_a_share, set_
     }
     cloud->vm.state = protobuf_string("stopped");
     assert_true(is_listed_as(cloud, "closed hosts"));
+}
+
+static enum exit_code db_open_for_rekey(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(rekey) struct rekey rekey = {0};
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    rekey.session = session;
+    return rekey_open(&rekey, "db");
+}
+
+TEST_WITH(a_rekey_cannot_be_diverted_to_another_vm, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+    const struct digest db_id =
+        vm_id_make(&cloud->scope.perimeter_id, private_key_spki(cloud->world->user),
+                   VIEW_OF_ARRAY(cloud->fields.nonce), &cloud->fields.image);
+    OWN(bytes) struct bytes db_request = {0};
+    Tccp__VmStatus db;
+    struct member member;
+    struct run run;
+
+    cloud->vm.name = protobuf_string("db");
+    bytes_free(&cloud->request);
+    request_make(cloud);
+    db_request = TAKE(cloud->request);
+    db = cloud->vm;
+    db.vm = protobuf_data(digest_view(&db_id));
+    db.request = protobuf_data(bytes_view(&db_request));
+    db.rekey_phase = REKEY_NEW_WAITING;
+    db.rekey_peer = cloud->vm.vm;
+    cloud->other = &db;
+
+    cloud->vm.name = protobuf_string("web");
+    cloud->fields.nonce[0]++;
+    cloud->has_share = true;
+    request_make(cloud);
+    member_start(&member, cloud->world, answer, cloud, ROLE_MEMBER,
+                 cloud->world->perimeter->tc_sign);
+    run_new(&run, cloud->world, member.address);
+    run_captured(&run, db_open_for_rekey, &cloud->said);
+    member_stop(&member);
+    cloud->other = NULL;
+    assert_int_equal(cloud->said.exit_code, EXIT_UNTRUSTED);
+    assert_non_null(strstr(cloud->said.error, "db replaces web"));
 }
 
 TEST(a_listed_name_cannot_hide_the_end_of_the_sentence)
