@@ -37,19 +37,6 @@ tolerates_a_failure() {
     vm_says web '.node == "n2" and .state == "running"'
 }
 
-@test "a VM with a share is launched and migrated, and its service appraises both nodes" {
-    closed_share_start
-    closed_share_launch safe --node n2 --network lan --user-data user-data --may-migrate
-    closed_eventually closed_guest_shows safe '^idle'
-    tccpctl vm migrate safe --node n1 --wait --timeout 15m
-    closed_vm_runs safe n1
-    grep 'released the share of safe.* to n2' "$run/share.log"
-    grep 'released the share of safe.* to n1' "$run/share.log"
-    vm_stop safe
-    carol vm delete safe --yes --wait --timeout 5m
-    process_end share
-}
-
 @test "after a power cut of all five hosts, everything returns unattended" {
     for name in tc1 tc2 tc3 n1 n2; do
         process_signal "$name-qemu" -KILL
@@ -86,6 +73,19 @@ tolerates_a_failure() {
     [ "$(carol vm log web --wait | grep -a 'counting from')" = "$boots" ]
     vm_stop web
     closed_guide 'Withdraw the old images'
+}
+
+@test "a VM with a share is launched and migrated, and its service appraises both nodes" {
+    closed_share_start
+    closed_share_launch safe --node n2 --network lan --user-data user-data --may-migrate
+    closed_eventually closed_guest_shows safe '^idle'
+    tccpctl vm migrate safe --node n1 --wait --timeout 15m
+    closed_vm_runs safe n1
+    grep 'released the share of safe.* to n2' "$run/share.log"
+    grep 'released the share of safe.* to n1' "$run/share.log"
+    vm_stop safe
+    carol vm delete safe --yes --wait --timeout 5m
+    process_end share
 }
 
 @test "the endorsement is renewed through the relay" {
