@@ -34,7 +34,7 @@ static const char *const grammars[][2] = {
     {"^(launcher|nodeagent|tcd)\\.conf$",
      "^(perimeter = \"tccp1-a+\"|epoch-min = 7|log-level = \"(notice|info)\""
      "|agent = [{]\"/usr/sbin/nodeagent\"[}]|agent-user = \"tccp\"|qemu-messages = false"
-     "|agent-config = \"/run/etc/nodeagent.conf\"|require-verity = true"
+     "|agent-config = \"/run/etc/nodeagent.conf\"|(require-verity|record-tenants) = true"
      "|volume-pin = \"/run/tccp/volume-pin\""
      "|(bundle|ek-certificate|image-ca|image-store-ca|image-store-logins) = \"/run/etc/[-a-z]+\""
      "|ceph-key-file = \"/run/etc/ceph-key-file\"|(ceph-pool|ceph-user|storage-name) = " STRING

@@ -34,6 +34,7 @@ static const struct config_key keys[] = {
      .default_number = 20480,
      .number_max = UINT32_MAX},
     {.name = "require-verity", .type = CONFIG_FLAG},
+    {.name = "record-tenants", .type = CONFIG_FLAG},
     {.name = "image-networks", .type = CONFIG_STRINGS},
     {.name = "image-ca", .type = CONFIG_STRING},
     {.name = "image-patience-s",
@@ -159,6 +160,7 @@ static enum status images_read(struct nodeagent_config *config, char *ret_error)
 {
     config->image_cache_size = config_number(config->file, "image-cache-mib") << 20;
     config->requires_verity = config_flag(config->file, "require-verity");
+    config->records_tenants = config_flag(config->file, "record-tenants");
     config->image_patience_s = (unsigned)config_number(config->file, "image-patience-s");
     config->image_ca_path = optional_string(config, "image-ca");
     if (config->image_ca_path && config->image_ca_path[0] != '/') {

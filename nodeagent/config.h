@@ -33,6 +33,7 @@ struct nodeagent_config {
     const char *image_ca_path;            /* absolute; NULL: the system's CAs */
     unsigned image_patience_s;
     bool requires_verity;
+    bool records_tenants;
     const char *tcti;
     const char *ek_certificate_path; /* "": none */
     const char *event_log_path, *ima_log_path;

@@ -307,6 +307,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/vm/vm_power.c \
 	%D%/vm/vm_queries.c \
 	%D%/vm/vm_rescue.c %D%/vm/vm_rescue.h \
+	%D%/vm/vm_tenancy.c %D%/vm/vm_tenancy.h \
 	%D%/vm/vm_tokens.c \
 	%D%/vm/vm_cpu.c %D%/vm/vm_cpu.h \
 	%D%/vm/vm_suspend.c %D%/vm/vm_suspend.h \

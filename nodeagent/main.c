@@ -550,6 +550,7 @@ static enum status vms_begin(struct program *program, char *ret_error)
             .storage = program->storage,
             .drives = program->drives,
             .must_keep_memory = !config->development,
+            .records_tenants = config->records_tenants,
             .tests_qemu = access(HOST_RELEASE_FILE, F_OK) == 0,
             .callbacks = {vms_identity, vms_send, on_launcher_lost},
             .argument = program,

@@ -16,7 +16,7 @@ static const char harmless_settings[] =
     " listen log-level member memory-mib-max migration-address monitor-helper networks page-listen"
     " perimeter port-helper prepare-seconds-max qemu qemu-messages raft-listen shared-directory"
     " shutdown-seconds state-directory storage-name succession-pin tcti verifier-threads"
-    " customer-metrics vm-count-max vm-uid-first require-verity volume-pin ";
+    " customer-metrics vm-count-max vm-uid-first record-tenants require-verity volume-pin ";
 
 static struct view from(struct view text, size_t offset)
 {

@@ -6,6 +6,7 @@
 #include "lib/base/format.h"
 #include "lib/client/base/files.h"
 #include "lib/policy/node_files.h"
+#include "lib/protocol/vm/tenancy.h"
 
 enum { OF_ONE_MACHINE = 1 << 1 | 1 << 5 };
 
@@ -118,7 +119,7 @@ uint32_t judgeable_pcrs(const struct cli *cli, const char *path,
 {
     enum { NOT_RESET_BY_SYSTEM = 0xffff };
     const struct pcr_bank *quoted = &appraisal->pcrs;
-    uint32_t mask = quoted->mask & NOT_RESET_BY_SYSTEM & ~(1u << PCR_IMA);
+    uint32_t mask = quoted->mask & NOT_RESET_BY_SYSTEM & ~(1u << PCR_IMA | 1u << TENANCY_PCR);
     struct pcr_bank replayed;
 
     if (mask & OF_ONE_MACHINE && !option_is_set(cli, "this-machine")) {

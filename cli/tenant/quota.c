@@ -11,7 +11,8 @@
 #include <string.h>
 
 /* Each is the name of an option, of a key in JSON, and of a bound in proto/admin.proto. */
-static const char *const bound_names[] = {"vms", "memory", "vcpus", "disk", "addresses"};
+static const char *const bound_names[] = {"vms",  "memory",    "vcpus",
+                                          "disk", "addresses", "dedicated"};
 
 static bool is_size(const char *bound)
 {
@@ -69,7 +70,8 @@ static enum exit_code quota_set_run(struct cli *cli)
         }
     }
     if (set.n_bounds == 0) {
-        return report_usage(cli, "give a limit: --vms, --memory, --vcpus, --disk or --addresses");
+        return report_usage(
+            cli, "give a limit: --vms, --memory, --vcpus, --disk, --addresses or --dedicated");
     }
     set.bounds = pointers;
     return change_once(cli, "set the quota", ADMIN_REQUEST(quota_set, &set));
@@ -92,6 +94,7 @@ static const struct column columns[] = {
     {"VCPUS", "vcpus", 0},
     {"DISK", "disk", 0},
     {"ADDRESSES", "addresses", 0},
+    {"DEDICATED", "dedicated", 0},
     {"KEY ID", "key_id", COLUMN_WIDE},
     {NULL, NULL, 0},
 };
@@ -107,6 +110,10 @@ static struct size_shown amount_show(const char *bound, uint64_t amount)
 /* "3 of 10"; of the default, which nobody uses, the limit alone. */
 static struct value *bound_text(const Tccp__QuotaBound *bound, bool is_default)
 {
+    /* The column stays empty for the many who have no dedicated VMs. */
+    if (strcmp(bound->name, "dedicated") == 0 && bound->limited && !bound->limit && !bound->used) {
+        return value_null();
+    }
     return value_format("%s%s%s", is_default ? "" : amount_show(bound->name, bound->used).text,
                         !is_default && bound->limited ? " of " : "",
                         bound->limited ? amount_show(bound->name, bound->limit).text : "");
@@ -175,6 +182,9 @@ OPTIONS(quota_set_options) = {
     {"disk", 0, "SIZE", "the size of all disks as the guests see them, until they are deleted"},
     {"addresses", 0, "COUNT",
      "the number of addresses from network ranges; IPv4 and IPv6 addresses both count"},
+    {"dedicated", 0, "COUNT",
+     "the number of dedicated VMs that are not deleted, each of which can occupy a node "
+     "(default: 0)"},
     OPTIONS_END,
 };
 OPTIONS(quota_remove_options) = {DEFAULT_OPTION, OPTIONS_END};

@@ -29,6 +29,7 @@ static const struct column columns[] = {
     {"ROLLBACK SUSPECTED", "rollback_suspected_at", COLUMN_ALONE},
     {"STRICT", "strict", 0},
     {"KEY SHARE", "key_share", COLUMN_WIDE},
+    {"DEDICATED", "dedicated", COLUMN_WIDE},
     {"DEVELOPMENT", "development", 0},
     {"AUDIT LEAF", "audit_leaf", COLUMN_WIDE},
     {"TREE SIZE", "tree_size", COLUMN_WIDE},
@@ -94,6 +95,7 @@ static struct value *proof_value(const struct cli *cli, const struct verified_pr
     value_set_string(object, "rollback", rollback_word(report));
     value_set_time(object, "rollback_suspected_at", report->rollback_suspected_s);
     value_set_bool(object, "strict", report->strict);
+    value_set_bool(object, "dedicated", protection.is_dedicated);
     value_set_bool(object, "development", report->development);
     value_set_number(object, "audit_leaf", report->leaf_index);
     value_set_number(object, "tree_size", report->tree_size);

@@ -100,6 +100,7 @@ static const struct column summary_columns[] = {
     {"DATA DISKS", "second_disks", 0},
     {"BACKED UP", "backed_up_at", 0},
     {"BACKUP PROBLEM", "backup_problem", 0},
+    {"DEDICATED", "dedicated", 0},
     {"SHARE SERVICE", "share_text", 0},
     {"SHARE DENIED", "share_denial", 0},
     {"BECAUSE", "share_denial_detail", 0},
@@ -171,6 +172,7 @@ static const struct answer_rule vm_rules[] = {
     {"rekey_phase", .show = SHOW_IF_SET},
     {"rekey_peer", .show = SHOW_IF_SET},
     {"rekey_was_running", .show = SHOW_NEVER},
+    {"dedicated", .show = SHOW_IF_SET},
     {"share_service", .show = SHOW_IF_SET},
     {"share_service_connected", .show = SHOW_IF_SET, .set_with = "share_service"},
     {"share_waits_since_s", .show = SHOW_IF_SET},
@@ -373,6 +375,7 @@ static void verification_set(const struct cli *cli, struct value *object, const 
 {
     value_set(object, "labels", result->has_bad_labels ? value_object() : labels_value(labels));
     protection_set(cli, object, &result->protection, vm->name);
+    value_set_bool(object, "dedicated_verified", result->protection.is_dedicated);
     value_set_string(object, "protection_reason", vm_protection_gap_code(&result->protection));
     value_set_time(object, "protection_verified_at", result->protection.verified_at_s);
 }

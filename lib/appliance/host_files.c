@@ -156,7 +156,7 @@ static void minimums_write(const struct image_identity *image, struct writer *te
 static void agent_write(const struct rendering *rendering, struct writer *text)
 {
     service_write(rendering, SETTING_FOR_AGENT, text);
-    writer_format(text, "require-verity = true\n");
+    writer_format(text, "require-verity = true\nrecord-tenants = true\n");
     writer_format(text, "volume-pin = \"/run/tccp/volume-pin\"\n");
     minimums_write(rendering->image, text);
 }

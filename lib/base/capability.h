@@ -53,6 +53,7 @@ enum capability_form {
     X(THIN_SNAPSHOTS, 24, 9, BIT, 0)                                                               \
     X(BACKUP_CHECKS, 25, 9, BIT, 0)                                                                \
     X(IN_PLACE_RESTORES, 26, 9, BIT, 0)                                                            \
+    X(DEDICATED, 30, 9, BIT, 0) /* It keeps the record of lib/protocol/vm/tenancy.h. */            \
     X(KEY_SHARES, 27, 9, BIT, 0)
 
 /* A set of capabilities is a uint64_t with these bits. */

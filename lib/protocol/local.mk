@@ -110,6 +110,7 @@ lib_protocol_libprotocol_a_SOURCES = \
 	%D%/disk/storage_space.h \
 	%D%/cluster/problems.c %D%/cluster/problems.h \
 	%D%/vm/rekey.h \
+	%D%/vm/tenancy.h \
 	%D%/vm/rescue_boot.c %D%/vm/rescue_boot.h \
 	%D%/vm/run_grant.c %D%/vm/run_grant.h \
 	%D%/wire/signed_message.c %D%/wire/signed_message.h \

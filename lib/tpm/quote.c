@@ -90,6 +90,18 @@ enum status tpm_pcr_read(struct tpm *tpm, uint32_t pcr_mask, struct bytes *ret_v
     return writer_take(&writer, ret_values);
 }
 
+enum status tpm_pcr_extend(struct tpm *tpm, uint32_t pcr, const struct digest *digest)
+{
+    TPML_DIGEST_VALUES values = {.count = 1, .digests = {{.hashAlg = TPM2_ALG_SHA256}}};
+
+    ASSERT(pcr < PCR_COUNT);
+    memcpy(values.digests[0].digest.sha256, digest->bytes, SHA256_SIZE);
+    /* ESYS numbers the PCRs' handles from 0 on. */
+    return TPM_CALL(tpm, "PCR_Extend",
+                    Esys_PCR_Extend(tpm->esys, ESYS_TR_PCR0 + pcr, ESYS_TR_PASSWORD, ESYS_TR_NONE,
+                                    ESYS_TR_NONE, &values));
+}
+
 enum status tpm_pcr_allow_present(struct tpm *tpm, uint32_t pcr_mask, struct pcr_policy *pcrs)
 {
     OWN(bytes) struct bytes present = {0};

@@ -165,6 +165,9 @@ WARN_UNUSED enum status tpm_quote(struct tpm *tpm, const struct digest *qualifyi
  */
 WARN_UNUSED enum status tpm_pcr_read(struct tpm *tpm, uint32_t pcr_mask, struct bytes *ret_values);
 
+/* Extends a PCR of the SHA-256 bank. */
+WARN_UNUSED enum status tpm_pcr_extend(struct tpm *tpm, uint32_t pcr, const struct digest *digest);
+
 /* Allows the present value of each PCR in the mask. */
 WARN_UNUSED enum status tpm_pcr_allow_present(struct tpm *tpm, uint32_t pcr_mask,
                                               struct pcr_policy *pcrs);

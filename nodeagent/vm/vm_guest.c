@@ -349,10 +349,12 @@ enum status entry_guest_started(struct vm_entry *entry, int console_fd, int note
             guest->notes->policy = guest->policy;
             guest->notes->rescue = guest->rescue;
             guest->notes->origin = guest->origin;
+            guest->notes->tenancy = entry->tenancy;
         } else {
             guest->policy = guest->notes->policy;
             guest->rescue = guest->notes->rescue;
             guest->origin = guest->notes->origin;
+            entry->tenancy = guest->notes->tenancy;
         }
         status = console_open(entry->vms->consoles, &entry->record.vm, console_fd,
                               guest->notes->console, &guest->console);

@@ -9,6 +9,7 @@
 #include "nodeagent/migration/disk_transfers.h"
 #include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_suspend.h"
+#include "nodeagent/vm/vm_tenancy.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <dirent.h>
@@ -599,6 +600,7 @@ static void on_listed(void *argument, const struct launcher_reply *reply)
 
     if (reply->status == STATUS_OK) {
         vms->is_listed = true;
+        vms_tenancy_open(vms);
         vms_cpu_poll(vms);
         if (vms->owes_inventory) {
             vms_send_inventory(vms);
@@ -783,6 +785,7 @@ void vms_close(struct vms *vms)
         return;
     }
     vms->uplink.is_closing = true;
+    vms_tenancy_close(vms);
     image_jobs_close(vms->image_jobs);
     disk_transfers_free(vms->transfers);
     disk_service_stop(vms->disks);

@@ -50,6 +50,7 @@ struct vms_config {
     struct storage_watch *storage;
     const struct drive_watch *drives;
     bool must_keep_memory; /* no VM is started where its memory may come to lie on a disk */
+    bool records_tenants;  /* See vm_tenancy.h. */
     bool tests_qemu;       /* QEMU is probed at the start, even if no guest can move here. */
     struct vms_callbacks callbacks;
     void *argument;

@@ -34,6 +34,19 @@
 #include "nodeagent/vm/vm_owners.h"
 #include "nodeagent/vm/vms.h"
 
+/* See vm_tenancy.h. */
+struct node_tenancy {
+    struct tenancy_errand *errand; /* NULL unless the TPM is being asked */
+    /* The tenant for whom the PCR accounts. The stranger stands for all, and zero for none. */
+    struct digest recorded;
+    bool has_had_guests;
+};
+
+struct guest_tenancy {
+    struct digest tenant;
+    uint64_t is_dedicated;
+};
+
 struct vms {
     struct vms_config config;
     struct uplink uplink;
@@ -52,6 +65,7 @@ struct vms {
     struct disk_service *disks;
     struct disk_transfers *transfers;
     struct file_searches *searches;
+    struct node_tenancy tenancy;
     struct table table;   /* struct vm_entry */
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
@@ -78,6 +92,7 @@ struct guest_notes {
     struct digest rescue; /* SHA-256 of the rescue boot with which it was started, or zeroes */
     struct guest_origin origin;
     uint64_t needs_keys; /* Not 0 from a grant that QEMU needs keys for until the guest runs. */
+    struct guest_tenancy tenancy;
     _Alignas(256) uint8_t panic_words[3840]; /* the end of the log, then */
     uint8_t console[CONSOLE_AREA_SIZE];
 };
@@ -153,6 +168,8 @@ struct vm_entry {
 
     struct opened_order *order; /* its last one, until that has its whole key and is carried out */
     struct share_hold *share;   /* NULL: it has no key share, or has ended */
+    struct guest_tenancy tenancy; /* with which it was admitted, or is to be */
+    bool is_admitted;             /* by this agent */
 
     /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate or be suspended
      * kept, since QEMU wants them again when the guest goes on after a migration, at either end. */

@@ -18,6 +18,7 @@
 #include "nodeagent/vm/vm_cpu.h"
 #include "nodeagent/vm/vm_rescue.h"
 #include "nodeagent/vm/vm_suspend.h"
+#include "nodeagent/vm/vm_tenancy.h"
 #include "nodeagent/vm/vms_internal.h"
 
 #include <inttypes.h>
@@ -141,7 +142,8 @@ static void proof_make(struct vm_entry *entry, const struct launch_order *order,
     struct proof_fields fields = {.vm = header->vm,
                                   .generation = header->generation,
                                   .image = header->image,
-                                  .policy = policy_version_of(order)};
+                                  .policy = policy_version_of(order),
+                                  .is_dedicated = entry->tenancy.is_dedicated != 0};
 
     if (rescue) {
         fields.rescue_image = rescue->image;
@@ -350,7 +352,7 @@ void entry_order_continue(struct vm_entry *entry)
     struct registrant_identity identity;
 
     /* A job may have begun on its files during the wait. */
-    if (!entry->order || entry_awaits_share(entry) ||
+    if (!entry->order || entry_awaits_share(entry) || (begins && !entry->is_admitted) ||
         uplink_identity(&entry->vms->uplink, &identity) != STATUS_OK ||
         (begins && !disk_service_claim(entry->vms->disks, &entry->order->order))) {
         return;
@@ -424,6 +426,8 @@ static void order_apply(struct vm_entry *entry, struct opened_order *opened,
     note_order(entry, order, &opened->policy, identity);
     if (is_here) {
         take_order_again(entry, order, &opened->policy);
+    } else {
+        entry_tenancy_ordered(entry, order, &opened->policy);
     }
     if (entry->record.state == RECORD_ENDING || entry->record.state == RECORD_OVER) {
         return;

@@ -171,6 +171,7 @@ static uint64_t own_capabilities(const struct vms *vms, const struct resources *
                    CAPABILITY_RESTORE_CHECKS | CAPABILITY_THIN_SNAPSHOTS;
 
     set |= resources->has_vtpm ? CAPABILITY_VTPM : 0;
+    set |= vms->config.records_tenants ? CAPABILITY_DEDICATED : 0;
     set |= vms->cpu_probe ? CAPABILITY_CPU_CHECKS : 0;
     set |= shared && shared->driver->import ? CAPABILITY_CEPH_POOL : 0;
     if (vms->launcher && guest_format_has(resources->guest_version, FEATURE_SETUP)) {

@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_list.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/members/ek_ends.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/refusals.h"
@@ -45,6 +46,9 @@ static void fill_node(const struct admin *admin, Tccp__NodeStatus *item, const s
                       Tccp__Attribute *attributes, Tccp__Attribute **attribute_pointers)
 {
     const struct host_resources *reported = host_reports_latest(admin->reconciler->hosts, node);
+    const struct vm *holder = dedication_holder(node);
+    const struct user *customer =
+        holder ? registry_user_by_key(admin_registry(admin), &holder->customer) : NULL;
 
     tccp__node_status__init(item);
     item->name = protobuf_string(node->name.text);
@@ -59,6 +63,8 @@ static void fill_node(const struct admin *admin, Tccp__NodeStatus *item, const s
         ek_ends_node_needs_decision(consensus_in_force(admin->consensus), node);
     item->policy = protobuf_string(node->policy_name.text);
     item->cordoned = node->cordoned;
+    item->dedication = protobuf_string(dedication_name(dedication_of(node)));
+    item->reserved_for = protobuf_string(customer ? customer->name.text : "");
     item->verdict = protobuf_string(verdict_of(admin, node));
     item->lease_left_ms = lease_left_ms(admin, node);
     item->policy_digest = digest_data(&node->policy);

@@ -42,7 +42,7 @@ static enum status take_limit(const Tccp__QuotaBound *message, struct quota *quo
         }
     }
     return refuse(ret_refusal, REFUSAL_VERSION,
-                  "this member knows quotas of vms, memory, vcpus, disk and addresses");
+                  "this member knows quotas of vms, memory, vcpus, disk, addresses and dedicated");
 }
 
 static enum status take_quota(const struct registry *registry, const Tccp__QuotaSet *request,
@@ -70,7 +70,10 @@ void admin_quota_set(struct admin_call *call)
         admin_refuse(call, &refusal);
         return;
     }
-    admin_propose(call, &command);
+    if (!command.quota.limits[BOUND_DEDICATED].is_set ||
+        admin_has_level(call, LEVEL_DEDICATED, "dedicated VMs")) {
+        admin_propose(call, &command);
+    }
 }
 
 void admin_quota_remove(struct admin_call *call)

@@ -99,6 +99,7 @@ static void fill_guest(const struct admin_call *call, struct disk_survey *survey
         fill_private_network(admin_registry(session->admin), item, vm, cards[0]);
     }
     item->suspension = protobuf_string(suspension_word(vm));
+    item->dedicated = vm->policy.dedicated;
     item->may_suspend =
         vm->policy.may_suspend && suspension_is_supported(vm) && !vm_runs_rescue(vm);
     if (!vm_has_ended(vm)) {

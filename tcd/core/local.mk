@@ -39,6 +39,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/vm/rescue_run.c %D%/vm/rescue_run.h \
 	%D%/vm/rollback_marks.c %D%/vm/rollback_marks.h \
 	%D%/vm/shutdowns.c %D%/vm/shutdowns.h \
+	%D%/vm/dedication.c %D%/vm/dedication.h \
 	%D%/vm/spread.c %D%/vm/spread.h \
 	%D%/vm/vm_groups.c %D%/vm/vm_groups.h \
 	%D%/net/private_networks.c %D%/net/private_networks.h \

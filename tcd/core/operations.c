@@ -130,7 +130,7 @@ enum refusal_code migration_authorize(struct registry *registry, const struct co
     /* Why it moves where nobody asked for it, for as long as nothing else is to be said of it. */
     vm_explain(vm, digest_is_zero(&command->actor) ? command->vm.detail : "");
     /* The destination gets the key: this is a release, whatever comes of the migration. */
-    vm->release_count++;
+    vm_note_release(registry, vm, vm->peer.node);
     registry->made_id = vm->migration;
     vm_decide(registry, vm, VM_MIGRATING);
     audit_number(registry, "migration", vm->migration);
@@ -342,7 +342,7 @@ enum refusal_code ownership_revert(struct registry *registry, const struct comma
     vm->peer_complete = false;
     vm->lost_with_node = false;
     vm->last_migration_done = false;
-    vm->release_count++;
+    vm_note_release(registry, vm, node->id);
     vm_decide(registry, vm, VM_RESUMING);
     disk_hand_over(registry, vm);
     digest_touch_vm(registry, vm);

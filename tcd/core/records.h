@@ -137,10 +137,11 @@ struct registration {
     uint8_t tk_kem[CORE_KEM_KEY_SIZE];
     struct boot_counters boot;
     uint64_t firmware_version;
-    uint64_t ek_not_after_s; /* 0: not known */
-    uint32_t traits;         /* that its evidence has shown */
-    bool failed_isolation;   /* by a verdict on one of its VMs */
-    uint64_t capabilities;   /* that its hello has stated; see node_has() */
+    uint64_t ek_not_after_s;       /* 0: not known */
+    uint32_t traits;               /* that its evidence has shown */
+    bool failed_isolation;         /* by a verdict on one of its VMs */
+    uint64_t capabilities;         /* that its hello has stated; see node_has() */
+    struct tenancy_record tenancy; /* of its boot, so the next registration may inherit it */
     struct appraisal_progress progress;
     struct digest evidence;
     uint64_t registered_at_s, renewed_at_s;
@@ -170,9 +171,11 @@ struct node {
     uint64_t standing_decided, cordon_decided;
     struct registration registration;
     struct host_resources host;
-    unsigned vm_count;     /* owned, or a copy of which lies there */
-    uint64_t memory_taken; /* bytes, by VMs and copies that have not ended */
-    uint64_t disk_taken;   /* bytes, by local disks not deleted, their snapshots and leftovers */
+    unsigned vm_count;        /* owned, or a copy of which lies there */
+    const struct vm **vms;    /* those, in no particular order */
+    unsigned dedicated_count; /* of those */
+    uint64_t memory_taken;    /* bytes, by VMs and copies that have not ended */
+    uint64_t disk_taken;      /* bytes, by local disks not deleted, their snapshots and leftovers */
 };
 enum node_state node_state(const struct node *node);
 /* Bits of enum host_trait. */

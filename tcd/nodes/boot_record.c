@@ -1,5 +1,8 @@
 #include "tcd/nodes/boot_record.h"
 
+#include "lib/protocol/vm/tenancy.h"
+#include "tcd/core/codec/level.h"
+
 struct boot_counters counters_of_boot(const struct boot_state *boot)
 {
     return (struct boot_counters){
@@ -40,4 +43,11 @@ uint32_t appraisal_traits(const struct appraisal *appraisal, const struct digest
 {
     return (uint32_t)appraisal->has_secure_boot << TRAIT_SECURE_BOOT |
            (uint32_t)digest_equal(&appraisal->host_profile, perimeter_id) << TRAIT_HOST_PROFILE;
+}
+
+struct tenancy_record tenancy_of_quote(const struct pcr_bank *quoted, uint32_t level)
+{
+    return level >= LEVEL_DEDICATED && (quoted->mask >> TENANCY_PCR & 1)
+               ? (struct tenancy_record){true, quoted->values[TENANCY_PCR]}
+               : (struct tenancy_record){0};
 }

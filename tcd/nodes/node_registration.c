@@ -397,6 +397,7 @@ static struct command node_registered(const struct node_session *session)
     if (level < LEVEL_HOST_PROFILE) {
         command.node_registered.traits &= ~(1U << TRAIT_HOST_PROFILE); /* A renewal adds it. */
     }
+    command.node_registered.tenancy = tenancy_of_quote(&facts->appraisal.pcrs, level);
     command.node_registered.capabilities = facts->capabilities & capabilities_at_level(level);
     return command;
 }

@@ -4,6 +4,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/wire/node_message.h"
 #include "lib/transport/timer.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/nodes/boot_record.h"
 #include "tcd/nodes/leases.h"
 #include "tcd/nodes/node_session.h"
@@ -293,6 +294,7 @@ void node_renewal_challenge(struct node_session *session)
         return;
     }
     demand = demand_of(session, node);
+    demand.pcr_mask |= registration_more_pcrs(&session->task->references);
     entropy_fill(session->nonce, sizeof session->nonce);
     binding = binding_of(session);
     if (renewal_challenge(&binding, &demand, &message) != STATUS_OK) {
@@ -314,7 +316,8 @@ static void work_renewal(void *argument)
         .references = task->references,
         .is_whole = session->is_whole,
         .keeps_verdict = task->keeps_verdict,
-        .more_pcrs = session->is_whole ? 0 : registered->progress.boot_pcr_mask,
+        .more_pcrs = registration_more_pcrs(&task->references) |
+                     (session->is_whole ? 0 : registered->progress.boot_pcr_mask),
         .ak_name = &registered->ak_name,
         .previous = &previous,
         .ret_space = &task->space,
@@ -444,6 +447,19 @@ static uint32_t traits_changed(const struct node_session *session)
            (task->registered.traits & TRAITS_OF_SET);
 }
 
+/* It is empty unless the quote adds something, so that the usual renewal stays small. */
+static struct tenancy_record tenancy_news(const struct node_session *session)
+{
+    const struct tenancy_record known = session->task->registered.tenancy;
+    const struct tenancy_record shown = tenancy_of_quote(
+        &session->task->appraisal.pcrs, registry_level(node_server_registry(session->server)));
+    const struct tenancy_record merged = tenancy_record_merge(known, shown);
+
+    return merged.is_quoted == known.is_quoted && digest_equal(&merged.value, &known.value)
+               ? (struct tenancy_record){0}
+               : shown;
+}
+
 static void done_renewal(struct node_session *session)
 {
     const struct node_task *task = session->task;
@@ -453,6 +469,7 @@ static void done_renewal(struct node_session *session)
         .number = task->registered.renewal + 1,
         .boot = counters_of_boot(boot),
         .progress = progress_of_boot(boot),
+        .tenancy = tenancy_news(session),
     };
 
     if (!task->keeps_verdict) {

@@ -187,7 +187,7 @@ static void change_vm(struct run *run, const struct count *count)
 static void change_quota(struct run *run)
 {
     const unsigned customer = draw(run, CUSTOMERS + 1);
-    const enum quota_bound bound = draw(run, BOUND_COUNT);
+    const enum quota_bound bound = draw(run, BOUND_DEDICATED);
     const uint64_t most = draw(run, 3) ? 2 + draw(run, 8) : QUOTA_UNLIMITED;
     struct command command = fixture_quota(
         &run->fixture, customer < CUSTOMERS ? FIXTURE_ALICE + customer : 0, bound, most);

@@ -6,6 +6,7 @@
 #include "lib/protocol/share/share_attester.h"
 #include "lib/protocol/share/share_keys.h"
 #include "lib/protocol/share/share_verifier.h"
+#include "lib/protocol/vm/tenancy.h"
 #include "lib/protocol/vm/vm_keys.h"
 #include "tests/support/cluster/perimeter.h"
 #include "tests/support/tpm/soft_ca.h"
@@ -268,6 +269,7 @@ struct attempt {
     uint64_t later_s;
     const struct bytes *request;
     struct view change;
+    struct digest tenancy; /* the value of that PCR */
 };
 
 static struct bytes evidence_make(const struct attempt *attempt, struct share_challenge challenge)
@@ -293,6 +295,7 @@ static struct bytes evidence_make(const struct attempt *attempt, struct share_ch
         (struct view){attempt->quotes_other_key ? vm->peer_point : vm->tk_point, P256_POINT_SIZE},
         &quoted.vms);
     assert_ok(pcr_bank_of_view(bytes_view(&files.pcr_values), CAPTURED_PCRS, &bank));
+    bank.values[TENANCY_PCR] = attempt->tenancy;
     for (unsigned pcr = 0; pcr < PCR_COUNT; pcr++) {
         if (challenge.demand.pcr_mask >> pcr & 1) {
             writer_view(&values, digest_view(&bank.values[pcr]));
@@ -488,6 +491,35 @@ TEST(a_node_that_the_signed_policy_excludes_gets_no_share)
     chips_only.health.host_traits |= 1U << TRAIT_HARDWARE_TPM;
     request = request_make(&chips_only, &vm->by_customer, vm->cust_public);
     assert_withheld((struct attempt){.request = &request}, REFUSAL_NO_PLACEMENT);
+}
+
+TEST(the_share_of_a_dedicated_vm_goes_only_to_a_node_without_other_tenants)
+{
+    const struct vm_fixture *vm = world.vm;
+    const struct digest owner = sha256(private_key_spki(vm->cust_sign));
+    const struct digest own = tenant_of(&owner, FEATURE_DEDICATED, &vm->policy, true);
+    const struct digest others[] = {
+        tenant_stranger(),
+        tenant_of(&owner, FEATURE_DEDICATED, &vm->policy, false),
+        tenant_of(&vm->vm, FEATURE_DEDICATED, &vm->policy, true),
+    };
+    struct launch_policy dedicated = vm->policy;
+    OWN(bytes) struct bytes request = {0};
+    struct attempt attempt = {.request = &request};
+
+    dedicated.dedicated = true;
+    request = request_make(&dedicated, &vm->by_customer, vm->cust_public);
+    assert_ok(ask(attempt, NULL, NULL));
+    attempt.tenancy = tenancy_of(&own);
+    assert_ok(ask(attempt, NULL, NULL));
+    for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+        attempt.tenancy = tenancy_of(&others[i]);
+        assert_withheld(attempt, REFUSAL_NO_PLACEMENT);
+        /* An agent that this guest has taken over cannot repair the record. */
+        pcr_extend(&attempt.tenancy, &own);
+        assert_withheld(attempt, REFUSAL_NO_PLACEMENT);
+        assert_ok(ask((struct attempt){.tenancy = attempt.tenancy}, NULL, NULL));
+    }
 }
 
 static struct policy_change move_abroad(const struct signer *signer)

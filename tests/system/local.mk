@@ -342,6 +342,7 @@ TESTS += %D%/recovery/forgotten_disks.bats
 
 # VMs with a key share.
 TESTS += %D%/share/story.bats
+TESTS += %D%/share/dedicated.bats
 TESTS += %D%/share/service.bats
 TESTS += %D%/share/client.bats
 TESTS += %D%/share/waiting.bats
@@ -351,7 +352,8 @@ check_PROGRAMS += %D%/share/lying_tcd %D%/share/accomplice_agent
 tests_system_share_lying_tcd_SOURCES = %D%/share/lying_tcd.c %D%/share/plot.h $(tcd_tcd_SOURCES)
 tests_system_share_lying_tcd_CPPFLAGS = $(tcd_tcd_CPPFLAGS)
 tests_system_share_lying_tcd_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=launch_order_make,--wrap=migration_ticket_make,--wrap=node_server_link,--wrap=reconciler_tick
+	-Wl,--wrap=launch_order_make,--wrap=migration_ticket_make,--wrap=node_server_link,--wrap=reconciler_tick \
+	-Wl,--wrap=dedication_is_clean,--wrap=dedication_note_release,--wrap=dedication_objection
 tests_system_share_lying_tcd_LDADD = $(tcd_tcd_LDADD)
 tests_system_share_accomplice_agent_SOURCES = %D%/share/accomplice_agent.c %D%/share/plot.h $(nodeagent_nodeagent_SOURCES)
 tests_system_share_accomplice_agent_CFLAGS = $(nodeagent_nodeagent_CFLAGS)

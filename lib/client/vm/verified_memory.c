@@ -14,6 +14,7 @@ enum {
     ENTRY_SIZE = 3 * sizeof(struct digest) + 2 * sizeof(uint64_t) + 2,
     FILE_SIZE_MAX = SHA256_SIZE + VERIFIED_COUNT_MAX * ENTRY_SIZE,
 };
+enum { FLAG_RESCUE = 1, FLAG_DEDICATED = 2 };
 
 void verified_memory_free(struct verified_memory *memory)
 {
@@ -53,13 +54,17 @@ enum status verified_memory_parse(struct view bytes, struct verified_memory *ret
     }
     reader = reader_of(entries);
     for (struct verified_vm *vm = memory.vms; vm < memory.vms + memory.count; vm++) {
+        unsigned flags;
+
         reader_copy(&reader, &vm->vm, SHA256_SIZE);
         reader_copy(&reader, &vm->settings, SHA256_SIZE);
         reader_copy(&reader, &vm->run, SHA256_SIZE);
         vm->protection.generation = reader_u64(&reader);
         vm->protection.verified_at_s = reader_u64(&reader);
         vm->protection.level = reader_u8_below(&reader, PROTECTION_STRICT + 1);
-        vm->protection.is_rescue = reader_bool(&reader);
+        flags = reader_u8_below(&reader, 2 * FLAG_DEDICATED);
+        vm->protection.is_rescue = flags & FLAG_RESCUE;
+        vm->protection.is_dedicated = flags & FLAG_DEDICATED;
         reader_require(&reader, vm == memory.vms || compare_ids(vm - 1, vm) < 0);
     }
     if (!reader_done(&reader)) {
@@ -85,7 +90,8 @@ enum status verified_memory_build(const struct verified_memory *memory, struct b
         writer_u64(&writer, vm->protection.generation);
         writer_u64(&writer, vm->protection.verified_at_s);
         writer_u8(&writer, (uint8_t)vm->protection.level);
-        writer_u8(&writer, vm->protection.is_rescue);
+        writer_u8(&writer, (vm->protection.is_rescue ? FLAG_RESCUE : 0) |
+                               (vm->protection.is_dedicated ? FLAG_DEDICATED : 0));
     }
     TRY(writer_take(&writer, ret_bytes));
     checksum = sha256_two(view_string(FORMAT_TAG), (struct view){ret_bytes->data + SHA256_SIZE,

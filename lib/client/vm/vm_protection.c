@@ -36,6 +36,7 @@ struct vm_protection vm_protection_of_verdict(const struct launch_verdict *verdi
         protection.level = PROTECTION_DEVELOPMENT;
     } else if (report->closed_hosts) {
         protection.level = report->strict ? PROTECTION_STRICT : PROTECTION_CLOSED;
+        protection.is_dedicated = report->fields.is_dedicated;
     }
     return protection;
 }
@@ -98,7 +99,8 @@ static struct phrase hosts_sentence(const struct vm_protection *protection, cons
 
 struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name)
 {
-    return phrase_of("%s%s", hosts_sentence(protection, name).text,
+    return phrase_of("%s%s%s", hosts_sentence(protection, name).text,
+                     protection->is_dedicated ? " No other customer's VM has shared its node." : "",
                      protection->has_share
                          ? " With its key share, the coordinator alone cannot open this VM."
                          : "");

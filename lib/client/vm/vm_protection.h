@@ -40,6 +40,7 @@ struct vm_protection {
     bool has_ended;         /* The run that was proved is over. */
     bool is_saved;          /* The proof is from a file, and says nothing about the present. */
     bool is_rescue;         /* That run booted a rescue image. */
+    bool is_dedicated;      /* Its closed node had no other customer's guests. */
 };
 
 /* The verdict has to come from launch_record_prove() or from lib/client/vm/vm_proof.h. */
@@ -53,7 +54,8 @@ const char *vm_protection_word(const struct vm_protection *protection);
 const char *vm_protection_code(const struct vm_protection *protection);
 /* Stable, for JSON: "no-key", "old-format", "not-running" or "no-proof". NULL unless unverified. */
 const char *vm_protection_gap_code(const struct vm_protection *protection);
-/* One sentence, with its full stop, and another for a key share. `name` is the VM's. */
+/* One sentence, with its full stop, and more for a key share and a dedicated node. `name` is the
+ * VM's. */
 struct phrase vm_protection_sentence(const struct vm_protection *protection, const char *name);
 
 #endif

@@ -23,6 +23,9 @@ struct digest launch_proof_mac(struct view key, const struct scope *scope,
         canonical_field(&input, view_string("rescue"));
         canonical_digest(&input, &fields->rescue_image);
     }
+    if (fields->is_dedicated) {
+        canonical_field(&input, view_string("dedicated"));
+    }
     input_hash = canonical_hash(&input);
     prk = hkdf_extract((struct view){0}, key);
     hkdf_expand(&prk, digest_view(&info_hash), proof_key.bytes, sizeof proof_key.bytes);

@@ -27,6 +27,7 @@ struct proof_fields {
     struct digest image; /* H(manifest) */
     struct policy_version policy;
     struct digest rescue_image; /* H(manifest) of the image that it has booted instead, or zeroes */
+    bool is_dedicated;          /* The node has admitted it so (lib/protocol/vm/tenancy.h). */
 };
 
 /* The node's MAC: HMAC-SHA256 under HKDF(K_VM, "tccp-launch-proof-key"). key: K_VM. */

@@ -29,6 +29,7 @@ enum status launch_report_make(const struct launch_report *report, const struct 
     message.rollback_suspected_s = report->rollback_suspected_s;
     message.rollback_excluded = report->rollback_excluded;
     message.strict = report->strict;
+    message.dedicated = report->fields.is_dedicated;
     message.leaf_index = report->leaf_index;
     message.tree_size = report->tree_size;
     message.root = protobuf_data(digest_view(&report->root));
@@ -66,6 +67,7 @@ static enum status report_parse(struct view document, struct launch_report *repo
         return refuse(refusal, REFUSAL_MALFORMED, "launch report: policy change");
     }
     fields->generation = message->generation;
+    fields->is_dedicated = message->dedicated;
     report->host_profile = message->host_profile;
     report->closed_hosts = message->closed_hosts;
     report->development = message->development;

@@ -148,6 +148,10 @@ struct verifier_config {
     uint64_t now_s;
 };
 
+/* The PCRs that a host with these sets quotes although nothing judges them: a closed node's record
+ * of its guests (lib/protocol/vm/tenancy.h). */
+uint32_t registration_more_pcrs(const struct references *references);
+
 /* The coordinator's own evidence, one quote for a batch of challenges. */
 struct coordinator_evidence {
     struct evidence_view evidence;

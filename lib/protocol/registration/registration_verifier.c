@@ -8,6 +8,7 @@
 #include "lib/base/capability.h"
 #include "lib/crypto/sign.h"
 #include "lib/perimeter/manifest.h"
+#include "lib/protocol/vm/tenancy.h"
 
 #include "proto/node.pb-c.h"
 
@@ -199,6 +200,16 @@ bool verifier_owes_bundle(const struct verifier *verifier)
                        digest_view(&verifier->config.bundle_digest));
 }
 
+uint32_t registration_more_pcrs(const struct references *references)
+{
+    for (size_t i = 0; i < references->enforced.count; i++) {
+        if (!digest_is_zero(&references->enforced.sets[i]->host_profile)) {
+            return 1U << TENANCY_PCR;
+        }
+    }
+    return 0;
+}
+
 enum status verifier_challenge(struct verifier *verifier,
                                const struct coordinator_evidence *coordinator,
                                struct bytes *ret_challenge)
@@ -208,11 +219,13 @@ enum status verifier_challenge(struct verifier *verifier,
     Tccp__Evidence evidence = evidence_view_to_message(&coordinator->evidence);
     struct evidence_demand demand =
         appraisal_demand(&verifier->policy->pcrs, &verifier->references);
-    Tccp__EvidenceDemand demand_message = evidence_demand_to_message(&demand);
+    Tccp__EvidenceDemand demand_message;
     OWN(bytes) struct bytes blob = {0}, encrypted_secret = {0};
     ProtobufCBinaryData proof[MERKLE_DEPTH_MAX];
 
     TRY(step_begin(verifier, VERIFIER_HEARD_HELLO, NULL));
+    demand.pcr_mask |= registration_more_pcrs(&verifier->references);
+    demand_message = evidence_demand_to_message(&demand);
     TRY(credential_make(&verifier->ek, &verifier->ak.name, VIEW_OF_ARRAY(config->credential_secret),
                         VIEW_OF_ARRAY(config->credential_entropy), &blob, &encrypted_secret));
     for (unsigned i = 0; i < coordinator->proof.count; i++) {
@@ -368,6 +381,7 @@ enum status verifier_evidence(struct verifier *verifier, struct view message,
                       &(struct appraisal_inputs){
                           .policy = &verifier->policy->pcrs,
                           .references = verifier->references,
+                          .more_pcrs = registration_more_pcrs(&verifier->references),
                           .qualifying = digest_view(&qualifying),
                           .ak_trust = AK_TRUST_BY_NAME,
                           .expected_ak = &verifier->ak.name,

@@ -6,6 +6,7 @@
 #include "lib/base/text.h"
 #include "lib/base/time_text.h"
 #include "lib/protocol/share/share_keys.h"
+#include "lib/protocol/vm/tenancy.h"
 #include "lib/protocol/wire/sealing.h"
 
 #include <stdio.h>
@@ -121,6 +122,7 @@ struct share_round {
     struct member_tpm tpm;
     uint8_t tk_kem[P256_POINT_SIZE];
     uint32_t traits;
+    struct digest tenancy;
 };
 
 static struct reference_list enforced_sets(const struct share_round_config *config,
@@ -194,12 +196,14 @@ const struct manifest_node *share_round_node(const struct share_round *round)
 enum status share_round_challenge(const struct share_round *round, const struct share_vms *vms,
                                   struct bytes *ret_message)
 {
-    const struct evidence_demand demand =
+    struct evidence_demand demand =
         appraisal_demand(&round->node->policy->pcrs, &round->references);
-    Tccp__EvidenceDemand demand_message = evidence_demand_to_message(&demand);
+    Tccp__EvidenceDemand demand_message;
     Tccp__ShareChallenge message = TCCP__SHARE_CHALLENGE__INIT;
     struct share_vms_field room;
 
+    demand.pcr_mask |= 1U << TENANCY_PCR;
+    demand_message = evidence_demand_to_message(&demand);
     message.nonce = protobuf_data(VIEW_OF_ARRAY(round->nonce));
     message.demand = &demand_message;
     message.vms = share_vms_to_field(vms, &room);
@@ -241,6 +245,7 @@ static enum status boot_check(const struct share_round *round, const struct shar
     TRY(appraisal_run(&shown->evidence,
                       &(struct appraisal_inputs){.policy = &round->node->policy->pcrs,
                                                  .references = round->references,
+                                                 .more_pcrs = 1U << TENANCY_PCR,
                                                  .qualifying = digest_view(&qualifying),
                                                  .ak_trust = AK_TRUST_BY_NAME,
                                                  .expected_ak = &ak.name,
@@ -280,6 +285,7 @@ enum status share_round_appraise(struct share_round *round, struct view message,
     round->traits = 1U << TRAIT_HOST_PROFILE | 1U << TRAIT_ISOLATION |
                     (uint32_t)appraisal.has_secure_boot << TRAIT_SECURE_BOOT |
                     (uint32_t)facts.is_of_chip << TRAIT_HARDWARE_TPM;
+    round->tenancy = appraisal.pcrs.values[TENANCY_PCR];
     round->vms = shown.vms;
     return STATUS_OK;
 }
@@ -300,6 +306,7 @@ enum status share_round_check(const struct share_round *round, const struct shar
                               struct refusal *ret_refusal)
 {
     const struct launch_policy *policy = &claim->policy;
+    const struct digest tenant = tenant_of(&claim->first_owner, FEATURE_DEDICATED, policy, true);
 
     if (!share_vms_has(&round->vms, &claim->vm)) {
         return refuse(ret_refusal, REFUSAL_NOT_READY, "node %s has not asked for this share",
@@ -311,6 +318,11 @@ enum status share_round_check(const struct share_round *round, const struct shar
                           "the VM's policy requires %s, which node %s lacks",
                           host_trait_name(trait), round->node->name);
         }
+    }
+    if (policy->dedicated && !tenancy_is_clean(&round->tenancy, &tenant)) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "the VM is dedicated, and node %s has run other guests since it booted",
+                      round->node->name);
     }
     for (unsigned i = 0; i < policy->rule_count; i++) {
         if (!rule_holds(round->node, &policy->rules[i])) {

@@ -4,6 +4,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/codec/digest.h"
 #include "tcd/core/operations.h"
+#include "tcd/core/vm/dedication.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +109,7 @@ static void registration_fill(struct registry *registry, struct registration *re
         .ek_not_after_s = command->node_registered.ek_not_after_s,
         .traits = command->node_registered.traits,
         .capabilities = command->node_registered.capabilities,
+        .tenancy = command->node_registered.tenancy,
         .progress = command->node_registered.progress,
         .evidence = command->node_registered.evidence,
         .registered_at_s = registry_now(registry).date_s,
@@ -134,6 +136,12 @@ enum refusal_code node_register(struct registry *registry, const struct command 
         ASSERT(table_remove(&registry->nodes_by_registration, &former) == node);
     }
     registration_fill(registry, &node->registration, command);
+    /* Only a reset of the TPM clears the PCR. */
+    if (before.boot.reset_count == node->registration.boot.reset_count &&
+        view_equal(tpm_name_view(&before.ak_name), tpm_name_view(&node->registration.ak_name))) {
+        node->registration.tenancy =
+            tenancy_record_merge(before.tenancy, node->registration.tenancy);
+    }
     /* VMs that were granted under a longer lease may run as long as that. */
     if (node->vm_count > 0 && before.lease_s > node->registration.lease_s) {
         node->registration.lease_s = before.lease_s;
@@ -236,6 +244,8 @@ enum refusal_code leases_renew(struct registry *registry, const struct command *
         node->registration.boot = renewal->boot;
         node->registration.progress = renewal->progress;
         node->registration.traits ^= renewal->traits_changed & TRAITS_OF_SET;
+        node->registration.tenancy =
+            tenancy_record_merge(node->registration.tenancy, renewal->tenancy);
         node->registration.renewed_at_s = registry_now(registry).date_s;
         registry->counters.renewals++;
         digest_touch_node(registry, node);

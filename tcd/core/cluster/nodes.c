@@ -84,6 +84,7 @@ void node_free(struct node *node)
 {
     free(node->host.networks);
     free(node->attributes);
+    free(node->vms);
     free(node);
 }
 

@@ -49,7 +49,7 @@ const char *quota_bound_name(enum quota_bound bound)
 {
     static const char *const names[BOUND_COUNT] = {
         [BOUND_VMS] = "vms",   [BOUND_MEMORY] = "memory",       [BOUND_VCPUS] = "vcpus",
-        [BOUND_DISK] = "disk", [BOUND_ADDRESSES] = "addresses",
+        [BOUND_DISK] = "disk", [BOUND_ADDRESSES] = "addresses", [BOUND_DEDICATED] = "dedicated",
     };
 
     ASSERT(bound < BOUND_COUNT);

@@ -282,7 +282,15 @@ struct network_settings {
     struct digest customers[CORE_NETWORK_CUSTOMER_COUNT_MAX]; /* key ids */
 };
 
-enum quota_bound { BOUND_VMS, BOUND_MEMORY, BOUND_VCPUS, BOUND_DISK, BOUND_ADDRESSES, BOUND_COUNT };
+enum quota_bound {
+    BOUND_VMS,
+    BOUND_MEMORY,
+    BOUND_VCPUS,
+    BOUND_DISK,
+    BOUND_ADDRESSES,
+    BOUND_DEDICATED,
+    BOUND_COUNT
+};
 const char *quota_bound_name(enum quota_bound bound); /* "vms", "memory", ... */
 
 #define QUOTA_UNLIMITED UINT64_MAX
@@ -452,6 +460,12 @@ struct perimeter_change {
     bool catches_up; /* The state comes from a backup, and may have missed earlier changes. */
 };
 
+/* See tcd/core/vm/dedication.h. */
+struct tenancy_record {
+    bool is_quoted; /* Until then, guests may be missing from it. */
+    struct digest value;
+};
+
 struct renewal {
     uint64_t registration;
     uint64_t number;      /* one more than the last */
@@ -459,6 +473,7 @@ struct renewal {
     struct boot_counters boot;
     struct appraisal_progress progress;
     uint32_t traits_changed; /* bits of enum host_trait */
+    struct tenancy_record tenancy;
 };
 
 struct disk_note {
@@ -619,6 +634,7 @@ struct command {
             uint64_t capabilities;   /* that its hello has stated */
             struct appraisal_progress progress;
             struct digest evidence;
+            struct tenancy_record tenancy;
         } node_registered;
         struct {
             unsigned count;

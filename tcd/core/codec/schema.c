@@ -79,6 +79,13 @@ static bool host_is_empty(const void *part)
            !host->unmarked && !host->drive && !host->version[0] && !host->commit[0];
 }
 
+static bool tenancy_is_empty(const void *part)
+{
+    const struct tenancy_record *record = part;
+
+    return !record->is_quoted && digest_is_zero(&record->value);
+}
+
 static bool lost_is_empty(const void *lost)
 {
     return ((const struct lost_history *)lost)->end_era == 0;
@@ -277,7 +284,8 @@ LAYOUT(quota, struct quota,
     OPTIONAL_PART(memory, limits[BOUND_MEMORY], quota_limit, limit_is_empty),
     OPTIONAL_PART(vcpus, limits[BOUND_VCPUS], quota_limit, limit_is_empty),
     OPTIONAL_PART(disk, limits[BOUND_DISK], quota_limit, limit_is_empty),
-    OPTIONAL_PART(addresses, limits[BOUND_ADDRESSES], quota_limit, limit_is_empty));
+    OPTIONAL_PART(addresses, limits[BOUND_ADDRESSES], quota_limit, limit_is_empty),
+    OPTIONAL_PART(dedicated, limits[BOUND_DEDICATED], quota_limit, limit_is_empty));
 
 static LAYOUT(guest_traits, struct guest_traits,
     VALUE(firmware, platform.firmware),
@@ -394,12 +402,17 @@ static LAYOUT(fact, struct audit_fact,
     VALUE(position, position),
     VALUE(trusted, is_trusted));
 
+static LAYOUT(tenancy, struct tenancy_record,
+    VALUE(quoted, is_quoted),
+    OPTIONAL_DIGEST(value, value));
+
 static LAYOUT(renewal, struct renewal,
     VALUE(registration, registration),
     VALUE(renewal, number),
     DIGEST(policy, policy),
     PART(boot, boot, boot_counters),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
+    OPTIONAL_PART(tenancy, tenancy, tenancy, tenancy_is_empty),
     VALUE_IN(traits_changed, traits_changed, 0, TRAITS_OF_SET));
 
 static LAYOUT(disk_note, struct disk_note,
@@ -565,6 +578,7 @@ BODY(NODE_REGISTERED, node_registered,
     DIGEST(evidence, node_registered.evidence),
     VALUE(ek_not_after_s, node_registered.ek_not_after_s),
     BIT(keyed_migration, node_registered.capabilities, CAPABILITY_KEYED_MIGRATION),
+    OPTIONAL_PART(tenancy, node_registered.tenancy, tenancy, tenancy_is_empty),
     VALUE_IN(traits, node_registered.traits, 0, TRAITS_ALL));
 BODY(RENEWAL_BATCH, renewal_batch,
     PART_LIST(renewals, renewal_batch.items, renewal_batch.count, renewal, 1, RENEWAL_COUNT_MAX));
@@ -1087,6 +1101,7 @@ LAYOUT_OF(registration, tccp__log__node_record, struct registration,
     VALUE(ek_not_after_s, ek_not_after_s),
     VALUE_IN(traits, traits, 0, TRAITS_ALL),
     VALUE(failed_isolation, failed_isolation),
+    OPTIONAL_PART(tenancy, tenancy, tenancy, tenancy_is_empty),
     BIT(keyed_migration, capabilities, CAPABILITY_KEYED_MIGRATION),
     OPTIONAL_PART(progress, progress, appraisal_progress, NULL),
     DIGEST(evidence, evidence),

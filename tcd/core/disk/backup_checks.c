@@ -3,6 +3,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/disk/vm_backups.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/vms.h"
@@ -21,7 +22,7 @@ const char *backup_checks_key_obstacle(const struct registry *registry, const st
         REFUSAL_NONE) {
         return "its node cannot be given keys now: `tccpctl status` says why";
     }
-    if (placement_allows(node, &vm->policy) != REFUSAL_NONE ||
+    if (placement_allows(node, &vm->policy) != REFUSAL_NONE || !dedication_allows(node, vm) ||
         (backup_checks_is_elsewhere(vm, node) && !vm->policy.may_migrate)) {
         return "the VM's policy does not allow the node that reaches its disks";
     }

@@ -11,6 +11,7 @@
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/vms.h"
 
@@ -119,7 +120,8 @@ static bool may_get_login(const struct disk *disk, const struct node *node)
 
     return disk_is_in_reach(disk, node) &&
            (!vm_has_share(vm) || node_has(node, CAPABILITY_KEY_SHARES)) &&
-           (has_key || placement_allows(node, &vm->policy) == REFUSAL_NONE);
+           (has_key ||
+            (placement_allows(node, &vm->policy) == REFUSAL_NONE && dedication_allows(node, vm)));
 }
 
 static const struct node *trusted_holder(const struct registry *registry, const struct vm *vm)

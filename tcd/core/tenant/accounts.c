@@ -16,7 +16,9 @@ static uint64_t excess_of(size_t request_size)
 static struct account share_of(const struct vm *vm)
 {
     struct account share = {
-        .used = {[BOUND_VMS] = 1, [BOUND_DISK] = disk_quota_size(&vm->disk)},
+        .used = {[BOUND_VMS] = 1,
+                 [BOUND_DISK] = disk_quota_size(&vm->disk),
+                 [BOUND_DEDICATED] = vm->policy.dedicated},
         .request_excess_size = excess_of(vm->request.size + vm->policy_change.size) +
                                excess_of(vm->disk.owners.list.size),
         .last_words_size = vm->guest.last_words.size,

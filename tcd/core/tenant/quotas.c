@@ -30,7 +30,23 @@ uint64_t registry_quota_limit(const struct registry *registry, const struct dige
     if (!quota || !quota->limits[bound].is_set) {
         quota = registry_quota(registry, &(struct digest){{0}});
     }
-    return quota && quota->limits[bound].is_set ? quota->limits[bound].most : QUOTA_UNLIMITED;
+    if (quota && quota->limits[bound].is_set) {
+        return quota->limits[bound].most;
+    }
+    return bound == BOUND_DEDICATED ? 0 : QUOTA_UNLIMITED;
+}
+
+bool quotas_grant_dedicated(const struct registry *registry)
+{
+    const struct quota *quota;
+    size_t cursor = 0;
+
+    while ((quota = registry_quota_next(registry, &cursor))) {
+        if (quota->limits[BOUND_DEDICATED].is_set && quota->limits[BOUND_DEDICATED].most > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- checks --- */
@@ -92,11 +108,13 @@ enum status quota_check_launch(const struct registry *registry, const struct com
         [BOUND_VCPUS] = launch->launch_authorized.vcpu_count,
         [BOUND_DISK] = launch_disk_size(launch),
         [BOUND_ADDRESSES] = cards_address_count(registry, guest),
+        [BOUND_DEDICATED] = launch->launch_authorized.policy.dedicated,
     };
 
     /* A successor needs only what it adds, so that a full quota does not prevent a rekey. */
     if (replaced) {
         more[BOUND_VMS] = more[BOUND_ADDRESSES] = 0;
+        more[BOUND_DEDICATED] -= min_u64(more[BOUND_DEDICATED], replaced->policy.dedicated);
         for (unsigned i = 0; i < replaced->disk_count; i++) {
             more[BOUND_DISK] -= min_u64(more[BOUND_DISK], replaced->disks[i]->size);
         }

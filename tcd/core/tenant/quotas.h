@@ -11,9 +11,11 @@
 const struct quota *registry_quota_next(const struct registry *registry, size_t *cursor);
 /* As it was set; a key id of zeroes names the default. */
 const struct quota *registry_quota(const struct registry *registry, const struct digest *customer);
-/* That holds for this customer; QUOTA_UNLIMITED where none does. */
+/* That holds for this customer; where none does, 0 for dedicated VMs and else QUOTA_UNLIMITED. */
 uint64_t registry_quota_limit(const struct registry *registry, const struct digest *customer,
                               enum quota_bound bound);
+/* Whether any quota allows a dedicated VM. */
+bool quotas_grant_dedicated(const struct registry *registry);
 
 /* REFUSAL_QUOTA with the bound, the limit and the use. */
 WARN_UNUSED enum status quota_check_start(const struct registry *registry, const struct vm *vm,

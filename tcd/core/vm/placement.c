@@ -6,6 +6,8 @@
 #include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/tenant/quotas.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/spread.h"
 #include "tcd/core/vm/suspension.h"
 
@@ -181,7 +183,8 @@ static enum objection guest_objection(const struct node *node,
         return OBJECTION_NONE;
     }
     if (host->guest_version < demand->guest_version ||
-        !node_has(node, demand->needs & ~with_own_objection)) {
+        !node_has(node, demand->needs & ~with_own_objection) ||
+        (demand->policy->dedicated && !node_has(node, CAPABILITY_DEDICATED))) {
         return OBJECTION_RELEASE;
     }
     if (!node_has(node, demand->needs & CAPABILITY_DATA_DISKS)) {
@@ -341,6 +344,9 @@ enum objection placement_objection(const struct registry *registry, const struct
                           demand->vm ?: registry_vm(registry, &demand->predecessor), node->id)) {
         return OBJECTION_SPREAD;
     }
+    if ((objection = dedication_objection(node, demand)) != OBJECTION_NONE) {
+        return objection;
+    }
     return placement_memory_left(node) < demand->memory_size ? OBJECTION_MEMORY : OBJECTION_NONE;
 }
 
@@ -393,8 +399,13 @@ static double memory_load(const struct node *node, const struct node *other,
            (double)size;
 }
 
+static bool is_fresh(const struct node *node)
+{
+    return dedication_of(node) == DEDICATION_AVAILABLE;
+}
+
 static bool is_better(const struct node *node, const struct node *best,
-                      const struct placement_demand *demand)
+                      const struct placement_demand *demand, bool spares_fresh_nodes)
 {
     const enum disk_room room = disk_room_on(node, demand), best_room = disk_room_on(best, demand);
     const double load = memory_load(node, best, demand),
@@ -409,6 +420,9 @@ static bool is_better(const struct node *node, const struct node *best,
     if (has_cpus(node, demand) != has_cpus(best, demand)) {
         return has_cpus(node, demand);
     }
+    if (spares_fresh_nodes && is_fresh(node) != is_fresh(best)) {
+        return is_fresh(best);
+    }
     return load < best_load || (load <= best_load && node->vm_count < best->vm_count);
 }
 
@@ -416,6 +430,7 @@ const struct node *placement_pick(const struct registry *registry,
                                   const struct placement_demand *demand, uint64_t besides)
 {
     const struct node *node, *best = NULL;
+    bool spares_fresh_nodes;
     size_t cursor = 0;
 
     if (is_bound(registry, demand)) {
@@ -425,8 +440,10 @@ const struct node *placement_pick(const struct registry *registry,
                    ? node
                    : NULL;
     }
+    /* Unless somebody may ask for them, an even load is worth more than fresh nodes. */
+    spares_fresh_nodes = demand->policy->dedicated || quotas_grant_dedicated(registry);
     while ((node = registry_node_next(registry, &cursor))) {
-        if (node->id != besides && (!best || is_better(node, best, demand)) &&
+        if (node->id != besides && (!best || is_better(node, best, demand, spares_fresh_nodes)) &&
             placement_objection(registry, node, demand) == OBJECTION_NONE) {
             best = node;
         }
@@ -509,6 +526,9 @@ static void write_objection(struct writer *writer, const struct registry *regist
         [OBJECTION_CPU] = "of another CPU, on which a running guest would not survive",
         [OBJECTION_CPU_FEATURES] = "without",
         [OBJECTION_SPREAD] = "with another VM of its spread group",
+        [OBJECTION_RESERVED] = "reserved for dedicated VMs",
+        [OBJECTION_NOT_FRESH] =
+            "not free for a dedicated VM until an operator drains and reboots it",
         [OBJECTION_MEMORY] = "too little memory left",
     };
 

@@ -73,6 +73,8 @@ enum objection {
     OBJECTION_CPU,          /* a guest that saw the one CPU does not survive on the other */
     OBJECTION_CPU_FEATURES, /* it lacks the vendor or a feature that the guest has */
     OBJECTION_SPREAD,       /* Another VM of its spread group holds it. */
+    OBJECTION_RESERVED,     /* Another tenant's dedicated VM has reserved it. */
+    OBJECTION_NOT_FRESH,    /* The VM is dedicated, and the node has or had other tenants. */
     OBJECTION_MEMORY,       /* less is left than it needs */
     OBJECTION_COUNT
 };
@@ -93,8 +95,9 @@ bool placement_shares_disk(const struct node *node, const struct launch_policy *
 /*
  * Returns the best node without an objection, or NULL. `besides` (a node id, or 0) is left out.
  * Nodes are compared by these criteria, in order: being known to have the guest's CPU, room for its
- * disks, as many CPUs as the VM, the smallest share of memory in use with the VM, the fewest VMs,
- * and the earliest entry in the manifest.
+ * disks, as many CPUs as the VM, not being available for dedicated VMs (if any are granted), the
+ * smallest share of memory in use with the VM, the fewest VMs, and the earliest entry in the
+ * manifest.
  */
 const struct node *placement_pick(const struct registry *registry,
                                   const struct placement_demand *demand, uint64_t besides);

@@ -61,6 +61,7 @@ static enum status account_change(struct account *account, const struct registry
     const bool needs_share = planned->starts && !keeps_share;
     uint64_t more[BOUND_COUNT] = {
         [BOUND_VMS] = !vm,
+        [BOUND_DEDICATED] = !vm && planned->policy.dedicated,
         [BOUND_DISK] = planned->disk_growth,
         [BOUND_MEMORY] = needs_share ? planned->memory_size : 0,
         [BOUND_VCPUS] = needs_share ? planned->vcpu_count : 0,
@@ -136,6 +137,23 @@ static struct placement_demand demand_of(const struct plan_check *plan,
     return demand;
 }
 
+/* A plan names neither the format of a new VM nor its key share, and its tenant depends on both. */
+static bool may_take(const struct registry *registry, const struct node *node,
+                     struct placement_demand demand)
+{
+    const enum objection objection = placement_objection(registry, node, &demand);
+
+    if (demand.vm || (objection != OBJECTION_RESERVED && objection != OBJECTION_NOT_FRESH)) {
+        return objection == OBJECTION_NONE;
+    }
+    demand.guest_version = FEATURE_DEDICATED;
+    if (placement_objection(registry, node, &demand) == OBJECTION_NONE) {
+        return true;
+    }
+    demand.needs |= CAPABILITY_KEY_SHARES;
+    return placement_objection(registry, node, &demand) == OBJECTION_NONE;
+}
+
 static enum status start_place(struct plan_check *plan, const struct registry *registry,
                                const struct planned_vm *planned, struct refusal *ret_refusal)
 {
@@ -148,7 +166,7 @@ static enum status start_place(struct plan_check *plan, const struct registry *r
     while ((node = registry_node_next(registry, &cursor))) {
         uint64_t left;
 
-        if (placement_objection(registry, node, &demand) != OBJECTION_NONE) {
+        if (!may_take(registry, node, demand)) {
             continue;
         }
         left = less(node->host.memory_size ?: UINT64_MAX, node_use(plan, node).memory_taken);

@@ -1,14 +1,7 @@
 #include "tcd/core/vm/spread.h"
 
 #include "tcd/core/vm/vm_groups.h"
-
-static bool vm_holds(const struct vm *vm, uint64_t node)
-{
-    const bool is_moving = vm->state == VM_MIGRATING || vm->state == VM_RESUMING;
-
-    return (vm->owner.node == node && !vm_has_ended(vm)) || (vm->peer.node == node && is_moving) ||
-           (vm_disk_is_local(vm) && vm->disk.node == node);
-}
+#include "tcd/core/vm/vms.h"
 
 bool spread_holds_node(const struct registry *registry, const struct digest *customer,
                        const char *group, const struct vm *besides, uint64_t node)
@@ -19,7 +12,7 @@ bool spread_holds_node(const struct registry *registry, const struct digest *cus
         /* The two VMs of a rekey never run together, so they may share a node. */
         const bool is_peer = besides && digest_equal(&member->vm->rekey.peer, &besides->id);
 
-        if (member->vm != besides && !is_peer && vm_holds(member->vm, node)) {
+        if (member->vm != besides && !is_peer && vm_holds_node(member->vm, node)) {
             return true;
         }
     }

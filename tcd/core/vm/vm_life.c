@@ -25,6 +25,7 @@
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/cpus.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/labels.h"
 #include "tcd/core/vm/pending.h"
@@ -153,6 +154,9 @@ enum refusal_code vm_launch(struct registry *registry, const struct command *com
     ownership_note_action(registry, vm, ACTION_START);
     vm_insert(registry, vm);
     vm_set_owner(registry, vm, place_of(node));
+    if (!command->launch_authorized.stays_stopped) {
+        dedication_note_release(registry, vm, node->id);
+    }
     vm_decide(registry, vm, command->launch_authorized.stays_stopped ? VM_STOPPED : VM_LAUNCHING);
     vm->start_generation = vm->generation;
     audit_digest(registry, "customer", &vm->customer);
@@ -242,7 +246,7 @@ enum refusal_code vm_restart(struct registry *registry, const struct command *co
     vm->lost_with_node = false;
     vm_set_owner(registry, vm, place_of(node));
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
-    vm->release_count++;
+    vm_note_release(registry, vm, node->id);
     restart_note(registry, vm, command);
     rollback_accept_vm(registry, vm);
     ownership_note_action(registry, vm, ACTION_START);
@@ -284,7 +288,7 @@ enum refusal_code vm_reissue_key(struct registry *registry, const struct command
     TRY_VERDICT(vm->state == VM_RUNNING || vm->state == VM_RESUMING
                     ? vm_check_continuation(registry, resting_node(registry, command), &vm->policy)
                     : vm_check_release(registry, resting_node(registry, command), &vm->policy));
-    vm->release_count++;
+    vm_note_release(registry, vm, place->node);
     vm_note(registry, vm, vm->state);
     audit_text(registry, "to", command->vm.destination ? "destination" : "owner");
     if (command->vm.destination && registry->level >= LEVEL_AUDIT_LINKS) {
@@ -523,7 +527,7 @@ enum refusal_code vm_readopt(struct registry *registry, const struct command *co
     TRY_VERDICT(vm_check_continuation(registry, node, &vm->policy));
     vm->owner.registration = node->registration.id;
     memcpy(vm->pseudonym, command->vm.pseudonym, PSEUDONYM_SIZE);
-    vm->release_count++;
+    vm_note_release(registry, vm, node->id);
     vm->lost_with_node = false;
     if (vm->state == VM_PAUSED || (vm->state == VM_LOST && registry_level(registry) >= 2)) {
         vm_explain(vm, "");

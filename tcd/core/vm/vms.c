@@ -13,6 +13,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/guests.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rekeys.h"
@@ -296,6 +297,10 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_SPREAD:
         return state_refuse_node(registry, REFUSAL_STALE_VERSION, node,
                                  " has another VM of its spread group");
+    case OBJECTION_RESERVED:
+    case OBJECTION_NOT_FRESH:
+        return state_refuse(registry, REFUSAL_STALE_VERSION, "%s",
+                            placement_reasons(registry, demand, node, 0, false).text);
     case OBJECTION_MEMORY:
         return state_refuse_node(registry, REFUSAL_STALE_VERSION, node,
                                  " has no memory left for it");
@@ -320,8 +325,42 @@ bool vm_was_cut_off(const struct vm *vm)
                                     vm->disk.state.writer != 0 && !vm->disk.state.closed);
 }
 
-static void count_on(const struct registry *registry, uint64_t node_id, enum counting change,
-                     uint64_t memory_size)
+bool vm_holds_node(const struct vm *vm, uint64_t node)
+{
+    const bool is_moving = vm->state == VM_MIGRATING || vm->state == VM_RESUMING;
+
+    return (vm->owner.node == node && !vm_has_ended(vm)) || (vm->peer.node == node && is_moving) ||
+           (vm_disk_is_local(vm) && vm->disk.node == node);
+}
+
+void vm_note_release(struct registry *registry, struct vm *vm, uint64_t node)
+{
+    vm->release_count++;
+    dedication_note_release(registry, vm, node);
+}
+
+static void node_add_vm(struct node *node, const struct vm *vm)
+{
+    node->vms = reallocarray(node->vms, node->vm_count + 1, sizeof(const struct vm *));
+    ASSERT(node->vms);
+    node->vms[node->vm_count++] = vm;
+    node->dedicated_count += vm->policy.dedicated;
+}
+
+/* A VM that changes often is near the end, because each change adds it again. */
+static void node_remove_vm(struct node *node, const struct vm *vm)
+{
+    unsigned index = node->vm_count;
+
+    do {
+        ASSERT(index > 0);
+    } while (node->vms[--index] != vm);
+    node->vms[index] = node->vms[--node->vm_count];
+    node->dedicated_count -= vm->policy.dedicated;
+}
+
+static void count_on(const struct registry *registry, const struct vm *vm, uint64_t node_id,
+                     enum counting change, uint64_t memory_size)
 {
     struct node *node = node_id != 0 ? node_find(registry, node_id) : NULL;
 
@@ -330,11 +369,11 @@ static void count_on(const struct registry *registry, uint64_t node_id, enum cou
     }
     ASSERT(node);
     if (change == ADDED) {
-        node->vm_count++;
+        node_add_vm(node, vm);
         node->memory_taken += memory_size;
     } else {
-        ASSERT(node->vm_count > 0 && node->memory_taken >= memory_size);
-        node->vm_count--;
+        ASSERT(node->memory_taken >= memory_size);
+        node_remove_vm(node, vm);
         node->memory_taken -= memory_size;
     }
 }
@@ -345,7 +384,7 @@ static void count_owner(struct registry *registry, const struct vm *vm, enum cou
     if (vm->owner.node == 0) {
         return;
     }
-    count_on(registry, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
+    count_on(registry, vm, vm->owner.node, change, vm_has_ended(vm) ? 0 : vm->memory_size);
     disk_count_files(registry, &vm->disk, vm->owner.node, change);
     (change == ADDED ? account_add : account_remove)(registry, vm);
     (change == ADDED ? vm_groups_add : vm_groups_remove)(registry, vm);
@@ -373,20 +412,20 @@ void vm_set_owner(struct registry *registry, struct vm *vm, struct vm_place plac
 
 void vm_set_peer(struct registry *registry, struct vm *vm, struct vm_place place)
 {
-    count_on(registry, vm->peer.node, REMOVED, vm->memory_size);
+    count_on(registry, vm, vm->peer.node, REMOVED, vm->memory_size);
     vm->peer = place;
-    count_on(registry, vm->peer.node, ADDED, vm->memory_size);
+    count_on(registry, vm, vm->peer.node, ADDED, vm->memory_size);
 }
 
 void vm_set_size(struct registry *registry, struct vm *vm, uint32_t vcpu_count,
                  uint64_t memory_size)
 {
-    count_on(registry, vm->peer.node, REMOVED, vm->memory_size);
+    count_on(registry, vm, vm->peer.node, REMOVED, vm->memory_size);
     count_owner(registry, vm, REMOVED);
     vm->vcpu_count = vcpu_count;
     vm->memory_size = memory_size;
     count_owner(registry, vm, ADDED);
-    count_on(registry, vm->peer.node, ADDED, vm->memory_size);
+    count_on(registry, vm, vm->peer.node, ADDED, vm->memory_size);
 }
 
 void vm_set_state(struct registry *registry, struct vm *vm, enum vm_state state)

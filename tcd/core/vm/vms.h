@@ -73,4 +73,9 @@ void vm_audit(struct registry *registry, const struct vm *vm);
 void vm_insert(struct registry *registry, struct vm *vm);
 void vm_free(struct vm *vm);
 
+/* Whether it runs on that node, is migrating to or from it, or has its local disk there. */
+bool vm_holds_node(const struct vm *vm, uint64_t node);
+/* Its key goes to that node. */
+void vm_note_release(struct registry *registry, struct vm *vm, uint64_t node);
+
 #endif

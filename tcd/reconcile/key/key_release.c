@@ -5,6 +5,7 @@
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/disk/disk_layer_key.h"
 #include "lib/protocol/vm/launch_request.h"
+#include "lib/protocol/vm/tenancy.h"
 #include "lib/protocol/vm/vtpm.h"
 #include "lib/protocol/wire/sealing.h"
 #include "tcd/core/disk/backup_checks.h"
@@ -13,6 +14,7 @@
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/net/networks.h"
 #include "tcd/core/vm/cpus.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/placement.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/rollback_marks.h"
@@ -244,10 +246,19 @@ static enum status check_owners_policy(const struct release *release, const stru
     const bool is_changed = change->version.number > 0;
     const struct launch_policy *policy = is_changed ? &change->settings.policy : &ticket->policy;
     const char *source = is_changed ? "latest change" : "ticket";
+    const struct digest first_owner =
+        sha256((struct view){ticket->cust_sign, ticket->cust_sign_size});
+    const struct digest tenant = tenant_of(&first_owner, FEATURE_DEDICATED, policy,
+                                           guest_setup_has_share(release->request.guest));
 
     if (placement_allows(node, policy) != REFUSAL_NONE) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
                       "the policy in the VM's %s does not allow node %s", source, node->name.text);
+    }
+    if (policy->dedicated && !dedication_is_clean(node, &tenant)) {
+        return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                      "the VM is dedicated, and node %s may have run other guests since it booted",
+                      node->name.text);
     }
     if (release->purpose == ORDER_MIGRATE && !policy->may_migrate) {
         return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
@@ -289,6 +300,7 @@ static enum status send_order(const struct release *release, const struct ticket
     sent->policy = change.version;
     memcpy(sent->nonce, ticket->secret.nonce.data, VM_NONCE_SIZE);
     sent->needs_closed_hosts = launch_policy_needs_closed_hosts(&ticket->policy);
+    sent->is_dedicated = ticket->policy.dedicated;
     sent->generation = vm->generation;
     sent->is_acknowledged = false;
     /* What has to come after it: the grant, or the ticket of a migration. */

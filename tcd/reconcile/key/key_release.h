@@ -29,6 +29,7 @@ struct sent_order {
     uint8_t nonce[VM_NONCE_SIZE]; /* n_U, for the customer's report */
     struct policy_version policy;
     bool needs_closed_hosts; /* by the ticket's own policy */
+    bool is_dedicated;       /* likewise */
     bool is_acknowledged;    /* The destination of a migration has it, and is ready. */
     bool was_withheld;       /* The last release was given up, because the state had moved. */
     uint64_t attempted_ms;   /* when a release was last proposed, begun or sent */

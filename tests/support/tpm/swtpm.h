@@ -43,7 +43,5 @@ WARN_UNUSED enum status tpm_open(const char *tcti, struct tpm **ret_tpm);
 /* Counts the transient objects and the sessions that the TPM holds. */
 WARN_UNUSED enum status tpm_count_handles(struct tpm *tpm, unsigned *ret_objects,
                                           unsigned *ret_sessions);
-/* Extends one PCR of the SHA-256 bank. */
-WARN_UNUSED enum status tpm_pcr_extend(struct tpm *tpm, uint32_t pcr, const struct digest *digest);
 
 #endif

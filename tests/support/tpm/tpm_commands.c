@@ -27,15 +27,3 @@ enum status tpm_count_handles(struct tpm *tpm, unsigned *ret_objects, unsigned *
     *ret_sessions = sessions.count;
     return STATUS_OK;
 }
-
-enum status tpm_pcr_extend(struct tpm *tpm, uint32_t pcr, const struct digest *digest)
-{
-    TPML_DIGEST_VALUES values = {.count = 1, .digests = {{.hashAlg = TPM2_ALG_SHA256}}};
-
-    ASSERT(pcr < PCR_COUNT);
-    memcpy(values.digests[0].digest.sha256, digest->bytes, SHA256_SIZE);
-    /* ESYS numbers the PCRs' handles from 0 on. */
-    return TPM_CALL(tpm, "PCR_Extend",
-                    Esys_PCR_Extend(tpm->esys, ESYS_TR_PCR0 + pcr, ESYS_TR_PASSWORD, ESYS_TR_NONE,
-                                    ESYS_TR_NONE, &values));
-}

@@ -5,13 +5,20 @@
  * by the false one that the file names. After a readoption, or a start without a request, the true
  * order follows when the file is gone. The leader writes the keys that it knows to NAME.ticket-key
  * and NAME.false-key, and its migration tickets never demand the VM's key.
+ *
+ * For dedicated.bats, it places VMs anywhere while the file ignores-reservations exists, and also
+ * releases their keys while ignores-record exists.
  */
 #include "lib/protocol/migration/migration_ticket.h"
 #include "lib/protocol/order/launch_order.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/nodes/node_server.h"
 #include "tcd/reconcile/reconciler.h"
 #include "tests/system/share/plot.h"
 
+WRAP(dedication_is_clean);
+WRAP(dedication_note_release);
+WRAP(dedication_objection);
 WRAP(launch_order_make);
 WRAP(migration_ticket_make);
 WRAP(node_server_link);
@@ -145,4 +152,28 @@ enum status __wrap_migration_ticket_make(const struct migration_ticket *ticket,
 
     told.needs_vm_key = false;
     return __real_migration_ticket_make(&told, scope, tc_sign, ret_bytes);
+}
+
+static bool ignores(const char *what)
+{
+    return access(plot_path("ignores-", what).text, F_OK) == 0;
+}
+
+enum objection __wrap_dedication_objection(const struct node *node,
+                                           const struct placement_demand *demand)
+{
+    return ignores("reservations") ? OBJECTION_NONE : __real_dedication_objection(node, demand);
+}
+
+bool __wrap_dedication_is_clean(const struct node *node, const struct digest *tenant)
+{
+    return ignores("record") || __real_dedication_is_clean(node, tenant);
+}
+
+void __wrap_dedication_note_release(struct registry *registry, const struct vm *vm,
+                                    uint64_t node_id)
+{
+    if (!ignores("record")) {
+        __real_dedication_note_release(registry, vm, node_id);
+    }
 }

@@ -66,7 +66,7 @@ TEST(who_reaches_a_bound_is_told_which)
     static const struct {
         uint64_t one;
         const char *detail;
-    } cases[BOUND_COUNT] = {
+    } cases[BOUND_DEDICATED] = {
         {1, "vms: the limit is 2, with 2 in use, and the VM needs 1"},
         {1 << 20, "memory: the limit is 2M, with 2M in use, and the VM needs 1M"},
         {1, "vcpus: the limit is 2, with 2 in use, and the VM needs 1"},
@@ -75,7 +75,7 @@ TEST(who_reaches_a_bound_is_told_which)
     };
 
     fixture_must(&fixture, LAUNCH(1));
-    for (enum quota_bound bound = 0; bound < BOUND_COUNT; bound++) {
+    for (enum quota_bound bound = 0; bound < BOUND_DEDICATED; bound++) {
         limit(FIXTURE_ALICE, bound, 2 * cases[bound].one);
         assert_verdict(LAUNCH(10 + bound), "none");
         fixture_restore(&fixture);
@@ -88,7 +88,7 @@ TEST(who_reaches_a_bound_is_told_which)
 
 TEST(a_stopped_vm_gives_back_memory_and_vcpus_only)
 {
-    for (enum quota_bound bound = 0; bound < BOUND_COUNT; bound++) {
+    for (enum quota_bound bound = 0; bound < BOUND_DEDICATED; bound++) {
         const struct digest alice = fixture_key_id(FIXTURE_ALICE);
         const bool is_given_back = bound == BOUND_MEMORY || bound == BOUND_VCPUS;
         const unsigned first = 10 + bound, second = 20 + bound;
