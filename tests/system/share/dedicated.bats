@@ -27,7 +27,11 @@ teardown_file() {
 
 setup() {
     share_enter
-    rm -f plot/ignores-*
+    [ ! -e case-has-failed ] || skip "an earlier case has failed"
+}
+
+teardown() {
+    [ -n "${BATS_TEST_COMPLETED:-}${BATS_TEST_SKIPPED:-}" ] || touch "$perimeter/case-has-failed"
 }
 
 only_in_the_full_check() {
@@ -68,6 +72,10 @@ node_refuses() {
     [ "$(record "$1")" = "$before" ]
 }
 
+vm_remove() {
+    customer vm stop "$1" --force --if-needed --yes --wait && customer vm delete "$1" --if-needed --yes --wait
+}
+
 daves_launch() {
     user=dave customer vm launch daves --name "$@" --ephemeral --may-migrate --wait
 }
@@ -90,7 +98,7 @@ daves_launch() {
     is_proved_dedicated db
     [ "$(customer_json '[.dedicated, .dedicated_verified] | all' vm get db)" = true ]
     customer vm get db | grep "No other customer's VM has shared its node"
-    [ "$(customer_json .dedicated vm proof verify image/db.proof)" = true ]
+    [ "$(customer_json ".[0].dedicated" vm proof verify image/db.proof)" = true ]
 }
 
 @test "its owner's other VMs may join it, and nobody else's" {
@@ -100,7 +108,7 @@ daves_launch() {
     customer vm launch image --name web --node n1 --ephemeral --wait
     [ "$(customer_json .dedicated vm proof get web)" = false ]
     [ "$(record n1)" = "$before" ]
-    customer vm delete web --force --yes --wait
+    vm_remove web
     run ! daves_launch near --node n1
     [[ $output == *no-placement* || $output == *"no node can run"* ]]
     [[ $output != *carol* && $output != *dedicated* ]]
@@ -119,8 +127,8 @@ daves_launch() {
     node_refuses n1 "reserved for dedicated VMs" daves_launch near --node n1
     node_refuses n2 "has run other guests since it booted" \
         customer vm launch image --name second --dedicated --node n2 --ephemeral --wait
-    customer vm delete second --force --yes --wait
-    user=dave customer vm delete near --force --yes --wait
+    vm_remove second
+    user=dave vm_remove near
     guest_runs db n1
 }
 
@@ -137,11 +145,11 @@ daves_launch() {
     customer vm launch image --name third --dedicated --node n2 --ephemeral --no-wait
     eventually 60 tc1 -- perimeter_logged tc1 'order-not-sent.*node n2 may have run other guests'
     rm plot/ignores-reservations
-    customer vm delete third --force --yes --wait
+    vm_remove third
 }
 
 @test "a reboot makes a node available again, and a drain moves the VM there" {
-    user=dave customer vm delete far --force --yes --wait
+    user=dave vm_remove far
     node_shows n2 needs-reboot
     node_reboot n2
     node_becomes n2 available
@@ -160,10 +168,10 @@ daves_launch() {
     daves_launch next
     guest_runs next n1
     [ "$(record n1)" != "$before" ]
-    user=dave customer vm delete next --force --yes --wait
+    user=dave vm_remove next
     node_refuses n1 "has run other guests since it booted" \
         customer vm launch image --name second --dedicated --node n1 --ephemeral --wait
-    customer vm delete second --force --yes --wait
+    vm_remove second
 }
 
 @test "a dedicated VM with a key share gets it, and does not share its node with its owner's other VMs" {
@@ -175,7 +183,7 @@ daves_launch() {
     customer vm launch reserved --share --name vault --dedicated --wait
     guest_runs vault n1
     is_proved_dedicated vault
-    customer vm delete vault --force --yes --wait
+    vm_remove vault
 }
 
 @test "an agent that finds guests in an empty record counts them as a stranger's" {
@@ -187,10 +195,10 @@ daves_launch() {
     echo 'record-tenants = true' >>n1/nodeagent.conf
     agent_restart n1
     eventually 60 n1 -- has_record n1
-    customer vm delete early --force --yes --wait
+    vm_remove early
     node_refuses n1 "has run other guests since it booted" \
         customer vm launch image --name second --dedicated --node n1 --ephemeral --wait
-    customer vm delete second --force --yes --wait
+    vm_remove second
 }
 
 @test "no change drops the setting, and a copy inherits it" {
@@ -200,7 +208,7 @@ daves_launch() {
     only_in_the_full_check
     customer vm copy db twin --wait
     is_proved_dedicated twin
-    customer vm delete twin --force --yes --wait
+    vm_remove twin
     customer vm rekey db --yes
     [ "$(customer_json .dedicated vm get db)" = true ]
 }

@@ -148,7 +148,7 @@ TEST(nobody_is_locked_out_of_a_local_disk)
     assert_node(0, "holds-vms");
     assert_node(1, "reserved");
     assert_node(2, "needs-reboot");
-    fixture_delete(&fixture, 3);
+    fixture_must(&fixture, fixture_quota(&fixture, FIXTURE_ALICE, BOUND_DEDICATED, 3));
     assert_verdict(launch(FIXTURE_ALICE, DEDICATED, 4, 0), "stale-version");
     assert_verdict(launch(FIXTURE_BOB, CLOSED, 4, 1), "stale-version");
     assert_verdict(launch(FIXTURE_BOB, CLOSED, 4, 2), "none");
