@@ -221,7 +221,7 @@ END
     # shellcheck disable=SC2016  # for the guest's shell
     printf '#!/bin/sh\necho "token $(tccp-token demo-service) for the demo"\n' >"$dev/user-data"
     customer vm launch "$perimeter/image" --name demo --node n1 --network lan --allow tcp/80 --may-migrate --wait \
-        --tokens "$(token_property)" --user-data "$dev/user-data" --timeout "${patience_s}s" \
+        --tokens "$(token_property)" --private acme --user-data "$dev/user-data" --timeout "${patience_s}s" \
         >"$run/launch.log" 2>&1 ||
         boot_failed "The VM did not start. tccpctl said:" "$run/launch.log"
     url=http://$(customer vm get demo -o json | jq -r '.addresses[0]')/
@@ -286,6 +286,36 @@ END
     process_end service
     done_step "The service refused a token that was changed."
     detail "It said: $answer"
+}
+
+show_private_network()
+{
+    chapter "Keep traffic from the operator" <<END
+The operator can read what crosses the network. Between the members of a
+customer's private network, only ciphertext does.
+END
+    step "Launching a second VM, which sends two words to the first"
+    process_start capture "$top/demo/capture.py" "$bridge" "$run/capture"
+    wait_until "$patience_s" test -e "$run/capture"
+    cat >"$run/sender" <<END
+#!/bin/sh
+until timeout 5 wget -qO /dev/null http://demo.acme.internal/?swordfish; do sleep 1; done
+until timeout 5 wget -qO /dev/null $url?postcard; do sleep 1; done
+END
+    customer vm launch "$perimeter/image" --name sender --node n2 --network lan --private acme --user-data "$run/sender" \
+        >"$run/launch.log" 2>&1 || boot_failed "The VM did not start. tccpctl said:" "$run/launch.log"
+    # This word is sent only when the other one has been answered.
+    wait_until "$((2 * patience_s))" grep -qa postcard "$run/capture"
+    process_end capture
+    done_step "The operator's bridge showed \"postcard\", sent to the VM's ordinary address."
+    detail "The capture has: $(grep -ao 'GET /?postcard' "$run/capture" | sed -n 1p)"
+
+    step "Looking for the other word"
+    [ "$(grep -ca swordfish "$run/capture")" = 0 ]
+    perimeter_step customer vm stop sender --force --yes --wait
+    perimeter_step customer vm delete sender --yes
+    done_step "It never showed \"swordfish\", sent to demo.acme.internal."
+    detail "Both VMs were launched with --private acme, which joins them by WireGuard."
 }
 
 show_refusals()
@@ -393,6 +423,7 @@ END
     show_cloud
     ! has_vms || show_vm
     ! has_vms || show_token
+    ! has_vms || show_private_network
     show_refusals
     show_operations
 

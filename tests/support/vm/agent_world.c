@@ -1,5 +1,6 @@
 #include "tests/support/vm/agent_world.h"
 
+#include "lib/base/descriptor.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/image/image_copy.h"
@@ -16,6 +17,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -90,7 +92,7 @@ static void agent_start(struct agent_world *world)
         .loop = &world->loop,
         .host = world->host,
         .launcher_fd = fcntl(world->channel, F_DUPFD_CLOEXEC, 0),
-        .port_fd = -1,
+        .port_fd = world->card_count > 0 ? world->port[0] : -1,
         .folder = world->paths[PATH_OVERLAYS],
         .images = {.folder = world->paths[PATH_CACHE], .download.networks = ""},
         .local_storage = &world->storage,
@@ -188,7 +190,8 @@ void agent_world_sign_request(struct agent_world *world, const char *user_data, 
 {
     const struct vm_fixture *vm = world->vm;
     const struct boot_data data = {.host_name = view_string("web"),
-                                   .user_data = view_string(user_data)};
+                                   .user_data = view_string(user_data),
+                                   .preshared_key = world->preshared_key};
     OWN(guest_setup) struct guest_setup *setup = calloc(1, sizeof *setup);
     OWN(bytes) struct bytes boot_data = {0}, policy = {0};
     struct launch_policy closed = vm->policy;
@@ -202,6 +205,8 @@ void agent_world_sign_request(struct agent_world *world, const char *user_data, 
     assert_non_null(setup);
     *setup =
         (struct guest_setup){.allow = "tcp/22", .disk_size = AGENT_DISK_SIZE, .disk_lasts = true};
+    setup->network_count = world->card_count;
+    memcpy(setup->networks[0], world->card.network, sizeof world->card.network);
     assert_ok(boot_data_build(&data, &boot_data));
     secrets.boot_data = bytes_view(&boot_data);
     assert_ok(
@@ -244,6 +249,17 @@ void agent_world_choose_vm(struct agent_world *world, enum board_type board, con
     vm->vm = vm_id_make(&vm->scope.perimeter_id, public_key_spki(vm->cust_public),
                         VIEW_OF_ARRAY(vm->nonce), &vm->image);
     agent_world_sign_request(world, user_data ? user_data : "", false);
+}
+
+void agent_world_join(struct agent_world *world, const char *network)
+{
+    struct vm_fixture *vm = world->vm;
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, world->port), 0);
+    world->card_count = 1;
+    world->card = (struct guest_card){.network = "lan", .mac = {2, 0, 1, 0, 0, 1}};
+    assert_true(ip_prefix_parse(view_string("10.9.0.10/24"), &world->card.ip4.own));
+    (void)snprintf(vm->policy.private_network, sizeof vm->policy.private_network, "%s", network);
 }
 
 void agent_world_require_share(struct agent_world *world)
@@ -325,6 +341,7 @@ int agent_world_close(void **state)
     }
     secret_free(&world->share);
     secret_free(&world->part);
+    fd_close_all(world->port, 2 * world->card_count);
     (void)close(world->channel);
     node_close(&world->node);
     (void)uv_run(&world->loop, UV_RUN_DEFAULT);
@@ -380,6 +397,8 @@ void agent_world_order(struct agent_world *world, enum order_purpose purpose)
     const struct vm_fixture *vm = world->vm;
     const struct signer tc_sign = signer_of_key(world->perimeter->tc_sign);
     const struct guest_order guest = {.request = bytes_view(&world->request),
+                                      .card_count = world->card_count,
+                                      .cards = {world->card},
                                       .allow = "tcp/22",
                                       .version = world->format,
                                       .disk = &world->first,

@@ -32,6 +32,12 @@ struct agent_world {
     struct host *host;
     struct secret share, part;
 
+    /* Only after agent_world_join(). Nobody answers for tccp-port, so the VM does not start. */
+    unsigned card_count;
+    struct guest_card card;
+    struct view preshared_key;
+    int port[2];
+
     /* What the coordinator remembers. */
     uint64_t registration, generation, start_generation;
     struct disk_order first;
@@ -63,6 +69,8 @@ void agent_world_choose_vm(struct agent_world *world, enum board_type board, con
 void agent_world_sign_request(struct agent_world *world, const char *user_data, bool has_share);
 /* Gives the VM a key share and the node a TPM, before any order. */
 void agent_world_require_share(struct agent_world *world);
+/* Gives the VM a NIC and a private network, before agent_world_require_share(). */
+void agent_world_join(struct agent_world *world, const char *network);
 /* Challenges the node, waits for its evidence, and sends this share. */
 void agent_world_release(struct agent_world *world, struct view share);
 

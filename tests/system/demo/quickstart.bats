@@ -80,6 +80,7 @@ status_is() {
         grep -q "status page is at http://127.0.0.1:7450/" <<<"$output"
         grep -q "^ok The customer checked the proof offline" <<<"$output"
         grep -A 1 "^ok The service accepted the VM's token" <<<"$output" | grep -q "Welcome, demo"
+        [[ $output == *'bridge showed "postcard"'*'never showed "swordfish"'* ]]
         grep -q "^ok The VM moved from n1 to n2" <<<"$output"
         grep -q "^ok The VM moved from n2 to n1" <<<"$output"
         grep -q "^ok An image that was changed after the customer signed it did not start" <<<"$output"

@@ -278,6 +278,69 @@ TEST(a_client_of_a_udp_server_is_shut_out_with_its_rule)
     assert_true(frame_passes(vm, wire, &(struct frame_shape)IN4(17, UDP("007b", "9c41"))));
 }
 
+/* Returns how many of four frames from and to the private range pass. */
+static unsigned private_frames_passed(const struct test_vm *vm, int wire)
+{
+    static const struct frame_shape shapes[] = {
+        OUT4(6, TCP_SYN("0016"), .to = "198.18.0.11"),
+        OUT4(6, TCP_SYN("0016"), .from = "198.18.255.10"),
+        IN4(6, TCP_SYN("0016"), .to = "198.18.255.10"),
+        IN4(6, TCP_SYN("0016"), .from = "198.18.0.11"),
+    };
+    unsigned count = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(shapes); i++) {
+        count += frame_passes(vm, wire, &shapes[i]);
+    }
+    return count;
+}
+
+/* A NIC without an address may use any, as after a lease from the operator inside the range. */
+static struct test_vm *member_make(struct port_world *world, bool admits_tunnel)
+{
+    struct guest_card card = test_card(10);
+    struct test_vm *vm;
+
+    card.ip4 = (struct card_address){0};
+    card.drops_private_range = true;
+    card.admits_tunnel = admits_tunnel;
+    vm = test_vm_make(&world->nodes[0], card, ALLOW);
+    frames_remove_queue(world, test_vm_name(vm, CARD_TAP).text);
+    return vm;
+}
+
+#define TO_WIREGUARD (&(struct frame_shape)IN4(17, UDP("ca6c", "ca6c")))
+
+TEST(the_private_range_is_nothing_special_for_other_vms)
+{
+    const int wire = frames_wire(*state);
+    const struct test_vm *vm = vm_make(*state, BARE);
+
+    assert_int_equal(private_frames_passed(vm, wire), 4);
+    assert_false(frame_passes(vm, wire, TO_WIREGUARD));
+}
+
+TEST(the_first_nic_of_a_member_drops_the_private_range_and_admits_wireguard)
+{
+    const int wire = frames_wire(*state);
+    const struct test_vm *vm = member_make(*state, true);
+
+    assert_int_equal(private_frames_passed(vm, wire), 0);
+    assert_true(frame_passes(vm, wire, TO_WIREGUARD));
+    assert_int_equal(claims_broken(vm, wire, BARE, true), 0);
+}
+
+TEST(its_other_nics_drop_both)
+{
+    const int wire = frames_wire(*state);
+    const struct test_vm *vm = member_make(*state, false);
+
+    assert_int_equal(private_frames_passed(vm, wire), 0);
+    assert_false(frame_passes(vm, wire, TO_WIREGUARD));
+    assert_true(
+        frame_passes(vm, wire, &(struct frame_shape)OUT4(6, TCP_SYN("0016"), .to = "198.19.0.1")));
+}
+
 TEST(a_guest_with_too_many_udp_peers_still_sends)
 {
     const int wire = frames_wire(*state);

@@ -306,3 +306,43 @@ TEST(a_vm_that_was_begun_without_a_request_never_gets_one)
     assert_refused_without_trace(world);
     (void)agent_world_expect(world, EVENT(FAILED));
 }
+
+/* The policy in the order's ticket names no private network. Only the signed one does. */
+static void member_order(struct agent_world *world)
+{
+    agent_world_require_share(world);
+    agent_world_order(world, ORDER_LAUNCH);
+    release(world);
+}
+
+TEST(a_member_with_a_share_does_not_start_without_a_preshared_key)
+{
+    struct agent_world *world = *state;
+
+    agent_world_join(world, "acme");
+    member_order(world);
+    assert_non_null(strstr(agent_world_expect(world, EVENT(FAILED))->detail, "no preshared key"));
+}
+
+TEST(a_member_does_not_start_on_a_nic_without_an_address)
+{
+    struct agent_world *world = *state;
+
+    agent_world_join(world, "acme");
+    world->preshared_key = VIEW_OF_ARRAY(made_up);
+    world->card.ip4 = (struct card_address){0};
+    member_order(world);
+    assert_non_null(strstr(agent_world_expect(world, EVENT(FAILED))->detail, "private network"));
+}
+
+TEST(the_signed_policy_gives_a_member_its_filter_and_its_token_port)
+{
+    struct agent_world *world = *state;
+
+    agent_world_join(world, "acme");
+    world->preshared_key = VIEW_OF_ARRAY(made_up);
+    member_order(world);
+    WAIT(world, entry_of(world)->guest && entry_of(world)->guest->volume_fd >= 0)
+    assert_true(entry_of(world)->guest->cards[0].drops_private_range);
+    assert_true(entry_of(world)->tokens.is_enabled);
+}

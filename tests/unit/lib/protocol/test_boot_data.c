@@ -211,6 +211,28 @@ TEST(the_volume_of_format_4_keeps_its_bytes)
                         "2416ce17ff20ac37d35fa248eb90f0d0a6ffb6b312de2d452201910ab0a5bd41");
 }
 
+TEST(a_member_gets_its_preshared_key_in_a_file_that_cloud_init_does_not_copy)
+{
+    static const char key[] = "the preshared key has these byte";
+    struct guest_card card = {.mtu = 9000, .dns_count = 1};
+    const struct boot_volume_content content = {
+        .key = VIEW_OF_ARRAY(vm_key),
+        .data = {.host_name = view_string("web"), .preshared_key = view_string(key)},
+        .cards = &card,
+        .card_count = 1,
+        .version = FEATURE_PRIVATE_NETWORK,
+        .private_network = "acme"};
+
+    assert_true(ip_prefix_parse(view_string("10.9.3.4/16"), &card.ip4.own));
+    assert_true(ip_address_parse(view_string("10.9.0.1"), &card.dns[0]));
+    assert_string_equal(file_of(&content, "joliet", "tccp-network"),
+                        "network=acme\naddress=198.18.3.4\nmtu=8920\npreshared_key=tccp-psk\n"
+                        "nameservers=' 10.9.0.1'\n");
+    assert_string_equal(file_of(&content, "joliet", "tccp-psk"), key);
+    assert_non_null(strstr(file_of(&content, "joliet", "vendor-data"), "/tccp-join\n"));
+    assert_null(strstr(file_of(&content, "joliet", "vendor-data"), key));
+}
+
 TEST(the_largest_boot_data_fits_the_volume)
 {
     static uint8_t keys[BOOT_SSH_KEYS_SIZE_MAX], user_data[BOOT_USER_DATA_SIZE_MAX];
@@ -248,6 +270,8 @@ TEST(the_largest_boot_data_fits_the_volume)
     for (size_t i = 0; i < sizeof keys; i++) {
         keys[i] = i % 64 == 63 ? '\n' : 'k';
     }
+    content.private_network = "acme";
+    content.data.preshared_key = VIEW_OF_ARRAY(vm_key);
     assert_int_equal(strlen(file_of(&content, "joliet", "user-data")), sizeof user_data);
 }
 
