@@ -67,6 +67,7 @@ part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_full ceph_moves quickstart_ceph closed_ceph
 part plain "Backups" backups history history_upgrade in_place scheduled scheduled_faults rgw rekey
 part plain "Key shares" 'tests/system/share/*'
+part plain "Private networks" 'tests/system/networks/private*'
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2
 part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_reboots
 part alone "The demo with the image of the README" quickstart

@@ -39,18 +39,19 @@ struct guest_machine entry_machine(const struct vm_entry *entry,
 
 static enum status volume_write(int fd, const struct boot_volume_content *content)
 {
+    const size_t size = boot_volume_size(content);
     enum status status;
     void *volume;
 
-    if (ftruncate(fd, BOOT_VOLUME_SIZE) != 0) {
+    if (ftruncate(fd, (off_t)size) != 0) {
         return STATUS_IO;
     }
-    volume = mmap(NULL, BOOT_VOLUME_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    volume = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (volume == MAP_FAILED) {
         return STATUS_NO_MEMORY;
     }
     status = boot_volume_make(content, volume);
-    (void)munmap(volume, BOOT_VOLUME_SIZE);
+    (void)munmap(volume, size);
     TRY(status);
     return fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE | F_SEAL_SEAL) == 0
                ? STATUS_OK

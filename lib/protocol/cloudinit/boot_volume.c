@@ -407,6 +407,7 @@ static enum status write_vendor_data(struct file *file, const struct boot_volume
 
 enum status boot_volume_make(const struct boot_volume_content *content, uint8_t *volume)
 {
+    const size_t size = boot_volume_size(content);
     const bool is_member = content->private_network != NULL;
     const struct {
         const char *name;
@@ -432,7 +433,7 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
         uint8_t *begin = volume + sector * ISO_SECTOR_SIZE;
-        struct file file = {.at = begin, .end = volume + BOOT_VOLUME_SIZE};
+        struct file file = {.at = begin, .end = volume + size};
 
         if (!kinds[i].is_present) {
             continue;
@@ -449,6 +450,6 @@ enum status boot_volume_make(const struct boot_volume_content *content, uint8_t 
             (struct iso_file){kinds[i].name, (uint32_t)sector, (uint32_t)(file.at - begin)};
         sector += (files[count++].size + ISO_SECTOR_SIZE - 1) / ISO_SECTOR_SIZE;
     }
-    iso_describe(volume, BOOT_VOLUME_SIZE / ISO_SECTOR_SIZE, "CIDATA", files, count);
+    iso_describe(volume, (uint32_t)(size / ISO_SECTOR_SIZE), "CIDATA", files, count);
     return STATUS_OK;
 }

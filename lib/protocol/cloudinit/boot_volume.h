@@ -24,7 +24,8 @@
 #include "lib/protocol/net/guest_card.h"
 #include "lib/protocol/vm/boot_data.h"
 
-enum { BOOT_VOLUME_SIZE = 128 * 1024 };
+/* The scripts of a private network need more room. */
+enum { BOOT_VOLUME_SIZE = 128 * 1024, BOOT_VOLUME_MEMBER_SIZE = 192 * 1024 };
 
 struct boot_volume_content {
     struct digest vm;
@@ -41,8 +42,13 @@ struct boot_volume_content {
     struct view launch_keys;     /* the SSH keys of the launch */
 };
 
-/* Into BOOT_VOLUME_SIZE bytes of zeroes; no copy of anything secret is left elsewhere. Any real SSH
- * keys fit, but thousands of short lines in their place give STATUS_TOO_LARGE. */
+static inline size_t boot_volume_size(const struct boot_volume_content *content)
+{
+    return content->private_network ? BOOT_VOLUME_MEMBER_SIZE : BOOT_VOLUME_SIZE;
+}
+
+/* Into boot_volume_size() bytes of zeroes; no copy of anything secret is left elsewhere. Any real
+ * SSH keys fit, but thousands of short lines in their place give STATUS_TOO_LARGE. */
 WARN_UNUSED enum status boot_volume_make(const struct boot_volume_content *content,
                                          uint8_t *volume);
 

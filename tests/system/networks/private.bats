@@ -38,6 +38,10 @@ handshakes() {
     [ "$(in_guest "$1" 'wg show tccp0 latest-handshakes' | awk '$2 > 0 { count++ } END { print count + 0 }')" = "$2" ]
 }
 
+@test "the scripts for cloud images forward no private name, and accept no damaged list" {
+    /usr/bin/python3 "$TOP_SRCDIR/tests/system/networks/guest_scripts.py"
+}
+
 @test "the operator reads a word from an ordinary NIC, and not from a private one" {
     in_guest web "wget -qO- http://$(<db.address)/?ORDINARY-'WORD'"
     eventually 30 -- captured ORDINARY-WORD

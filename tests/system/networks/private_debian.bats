@@ -207,7 +207,8 @@ has_booted_again() {
     perimeter_step customer vm resume db --wait --timeout 10m
     eventually 120 n1 -- talks web db
 
-    id=$(in_guest db 'cat /proc/sys/kernel/random/boot_id && systemd-run -q --on-active=1 systemctl reboot')
+    id=$(in_guest db 'cat /proc/sys/kernel/random/boot_id')
+    run in_guest db 'systemctl reboot' # The guest may be gone before it has answered.
     eventually "$BOOT_S" n1 -- has_booted_again db "$id"
     eventually 120 n1 -- talks web db
     no_private_name_was_asked

@@ -125,7 +125,7 @@ TEST(each_vm_has_a_host_key_of_its_own)
 static const char *file_of(const struct boot_volume_content *content, const char *options,
                            const char *name)
 {
-    static uint8_t volume[BOOT_VOLUME_SIZE];
+    static uint8_t volume[BOOT_VOLUME_MEMBER_SIZE];
     static char text[BOOT_VOLUME_SIZE];
     struct archive *archive = archive_read_new();
     struct archive_entry *entry;
@@ -135,7 +135,8 @@ static const char *file_of(const struct boot_volume_content *content, const char
     assert_ok(boot_volume_make(content, volume));
     assert_int_equal(archive_read_support_format_iso9660(archive), ARCHIVE_OK);
     assert_int_equal(archive_read_set_options(archive, options), ARCHIVE_OK);
-    assert_int_equal(archive_read_open_memory(archive, volume, sizeof volume), ARCHIVE_OK);
+    assert_int_equal(archive_read_open_memory(archive, volume, boot_volume_size(content)),
+                     ARCHIVE_OK);
     do {
         assert_int_equal(archive_read_next_header(archive, &entry), ARCHIVE_OK);
     } while (strcmp(archive_entry_pathname(entry), name) != 0);
