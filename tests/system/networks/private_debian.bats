@@ -16,7 +16,7 @@ BOOT_S=600
 operator_start() {
     printf '%s\n' 'interface br1' 'start 10.9.1.50' 'end 10.9.1.50' "lease_file $perimeter/leases" \
         "pidfile $perimeter/udhcpd.pid" 'option subnet 255.255.255.0' 'option dns 10.9.1.1' 'option domain evil.example' \
-        'option search acme.internal db.acme.internal nobody.acme.internal 0.18.198.in-addr.arpa' \
+        'option search ACME.INTERNAL DB.ACME.INTERNAL NOBODY.ACME.INTERNAL 0.18.198.IN-ADDR.ARPA' \
         'option staticroutes 198.18.0.128/25 10.9.1.1' >udhcpd.conf
     process_start dhcp busybox udhcpd -f udhcpd.conf
     process_start dns python3 "$TOP_SRCDIR/tests/system/networks/hostile_dns.py" 10.9.1.1
@@ -102,9 +102,10 @@ talks() {
     [[ $(in_guest "$1" "timeout 20 bash -c 'head -c 4 </dev/tcp/$2.acme.internal/22'") == SSH- ]]
 }
 
-# Names are in the commands too, but only DNS puts a label's length before it.
+# Only DNS and its relatives put a label's length before it. The operator's own messages have the names in upper case.
 no_private_name_was_asked() {
-    capture_lacks web $'\004acme\010internal' && ! captured $'\003198\007in-addr'
+    capture_lacks web PRIVATE-WORD && ! grep -qaF -e $'\004acme\010internal' -e $'\003198\007in-addr' capture.* &&
+        grep -qa alias "$run/dns.log" && ! grep -aiE 'acme|198' "$run/dns.log"
 }
 
 # lookups_fail VM NAME...
@@ -128,7 +129,7 @@ lookups_fail() {
     # Some images accept search domains from DHCP, and this one does so from now on.
     in_guest web 'printf "[DHCPv4]\nUseDomains=yes\n" |
         install -D -m 644 /dev/stdin /etc/systemd/network/10-netplan-eth1.network.d/domains.conf && networkctl reload'
-    eventually 60 -- in_guest web 'grep "^DOMAINS=.*nobody.acme.internal" /run/systemd/netif/links/*'
+    eventually 60 -- in_guest web 'grep -i "^DOMAINS=.*nobody.acme.internal" /run/systemd/netif/links/*'
     for vm in web db; do
         resolves $vm "www.$vm.example" 10.9.1.1
         resolves $vm alias.example 10.9.1.1
