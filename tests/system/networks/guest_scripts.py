@@ -99,8 +99,9 @@ class Lists(unittest.TestCase):
         self.assertIsNone(self.parse(self.HEAD + b"".join(members)))
 
     def test_no_damaged_list_gives_a_name_an_ordinary_address(self) -> None:
-        for listing in filter(None, map(self.parse, mutations(self.HEAD + b" db,10.9.0.199,%s" % KEY))):
-            self.assertRegex(listing.names, r"\A(198\.18\.\d+\.\d+ [a-z0-9-]+\n)*\Z")
+        for reply in mutations(self.HEAD + b" db,10.9.0.199,%s" % KEY):
+            if listing := self.parse(reply):
+                self.assertRegex(listing.names, r"\A(198\.18\.\d+\.\d+ [a-z0-9-]+\n)*\Z")
 
     def test_a_preshared_key_that_is_missing_short_or_zero_ends_the_script(self) -> None:
         path = Path(self.enterContext(tempfile.TemporaryDirectory()), "key")
