@@ -63,6 +63,7 @@ write_files:
 bootcmd:
 - systemd-run --no-block -p Restart=always -p RestartSec=2 -p StartLimitIntervalSec=0 python3 /etc/commands.py
 END
+    perimeter_step perimeter_ctl quota set carol --dedicated 1
     debian_launch web resolved --network office --tokens startup-integrity
     debian_launch db small --dedicated
     eventually "$BOOT_S" n1 -- in_guest db true
