@@ -11,7 +11,12 @@ perimeter_lease=300s
 perimeter_vm_memory_mib=2048
 perimeter_networks='"lan=br0", "office=br1"'
 share_network=
+share_before_start=nodes_record_tenants
 BOOT_S=600
+
+nodes_record_tenants() {
+    echo 'record-tenants = true' | tee -a n?/nodeagent.conf >/dev/null
+}
 
 operator_start() {
     printf '%s\n' 'interface br1' 'start 10.9.1.50' 'end 10.9.1.50' "lease_file $perimeter/leases" \
@@ -64,8 +69,9 @@ bootcmd:
 - systemd-run --no-block -p Restart=always -p RestartSec=2 -p StartLimitIntervalSec=0 python3 /etc/commands.py
 END
     perimeter_step perimeter_ctl quota set carol --dedicated 1
-    debian_launch web resolved --network office --tokens startup-integrity
+    eventually 60 n1 tc1 -- node_has n1 '.dedication == "available"'
     debian_launch db small --dedicated
+    debian_launch web resolved --network office --tokens startup-integrity
     eventually "$BOOT_S" n1 -- in_guest db true
     eventually "$BOOT_S" n1 -- in_guest web 'cloud-init status --wait'
 }
