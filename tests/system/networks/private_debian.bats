@@ -21,7 +21,7 @@ nodes_record_tenants() {
 operator_start() {
     printf '%s\n' 'interface br1' 'start 10.9.1.50' 'end 10.9.1.50' "lease_file $perimeter/leases" \
         "pidfile $perimeter/udhcpd.pid" 'option subnet 255.255.255.0' 'option dns 10.9.1.1' 'option domain evil.example' \
-        'option search ACME.INTERNAL DB.ACME.INTERNAL NOBODY.ACME.INTERNAL 0.18.198.IN-ADDR.ARPA' \
+        'option search acme.internal db.acme.internal nobody.acme.internal 0.18.198.in-addr.arpa' \
         'option staticroutes 198.18.0.128/25 10.9.1.1' >udhcpd.conf
     process_start dhcp busybox udhcpd -f udhcpd.conf
     process_start dns python3 "$TOP_SRCDIR/tests/system/networks/hostile_dns.py" 10.9.1.1
@@ -109,10 +109,16 @@ talks() {
     [[ $(in_guest "$1" "timeout 20 bash -c 'head -c 4 </dev/tcp/$2.acme.internal/22'") == SSH- ]]
 }
 
-# Only DNS and its relatives put a label's length before it. The operator's own messages have the names in upper case.
+# is_in_a_question LABELS: a pattern for a part of a name, as DNS and LLMNR send it. Unlike a search domain from DHCP, a
+# question has a type and a class after its name. The name server's own records are in upper case.
+is_in_a_question() {
+    LC_ALL=C grep -acP "$1"'[^\x00]*\x00\x00.\x00\x01' capture.*
+}
+
 no_private_name_was_asked() {
-    capture_lacks web PRIVATE-WORD && ! grep -qaF -e $'\004acme\010internal' -e $'\003198\007in-addr' capture.* &&
-        grep -qa alias "$run/dns.log" && ! grep -aiE 'acme|198' "$run/dns.log"
+    cat "$run/dns.log"
+    capture_lacks web PRIVATE-WORD && is_in_a_question '\x05alias' &&
+        ! is_in_a_question '(\x04acme\x08internal|\x03198\x07in-addr)' && ! grep -aiE 'acme|198' "$run/dns.log"
 }
 
 # lookups_fail VM NAME...
@@ -136,7 +142,7 @@ lookups_fail() {
     # Some images accept search domains from DHCP, and this one does so from now on.
     in_guest web 'printf "[DHCPv4]\nUseDomains=yes\n" |
         install -D -m 644 /dev/stdin /etc/systemd/network/10-netplan-eth1.network.d/domains.conf && networkctl reload'
-    eventually 60 -- in_guest web 'grep -i "^DOMAINS=.*nobody.acme.internal" /run/systemd/netif/links/*'
+    eventually 60 -- in_guest web 'grep "^DOMAINS=.*nobody.acme.internal" /run/systemd/netif/links/*'
     for vm in web db; do
         resolves $vm "www.$vm.example" 10.9.1.1
         resolves $vm alias.example 10.9.1.1
