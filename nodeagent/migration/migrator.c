@@ -666,7 +666,7 @@ static void ticket_accept(struct migrator *migrator, const struct migration_tick
      * here. */
     if (side == SIDE_SOURCE &&
         (migrator->record->state != RECORD_RUNNING || !migrator->config.qemu->is_ready ||
-         vm.is_rebooting || vm.awaits_share || disk_set_is_busy(vm.disks))) {
+         vm.is_rebooting || vm.awaits_key || disk_set_is_busy(vm.disks))) {
         return;
     }
     disk_set_drop_snapshots(vm.disks);
@@ -681,7 +681,7 @@ static void ticket_accept(struct migrator *migrator, const struct migration_tick
     move->until_ms = time_boot_ms() + ticket->lifetime_ms;
     migrator->record->generation = ticket->generation;
     log_move(migrator, LOG_NOTICE, "migration-ticket", "");
-    if (migrator->vm_subkey.size == 0 && !vm.awaits_share) {
+    if (migrator->vm_subkey.size == 0 && !vm.awaits_key) {
         move_fail(migrator, "its agent has not received the VM's key: reload the node's launcher");
     } else if (side == SIDE_DESTINATION) {
         move_expect(migrator, identity);

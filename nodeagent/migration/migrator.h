@@ -45,7 +45,7 @@ struct migrating_vm {
     struct digest configuration; /* of its startup measurement */
     bool can_move;               /* other nodes reach its disk, or the disk can be copied */
     bool is_rebooting;
-    bool awaits_share; /* Its key will come, so a migration has to wait instead of failing. */
+    bool awaits_key; /* Its order waits for the customer's share, or for the TPM. */
 };
 
 /* What it points to outlives the migrator. */

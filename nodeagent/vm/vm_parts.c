@@ -119,7 +119,7 @@ static struct migrating_vm describe(void *argument)
         .configuration = entry->launched.measurement.configuration,
         .can_move = entry_can_move(entry),
         .is_rebooting = entry_is_rebooting(entry),
-        .awaits_share = entry_awaits_share(entry),
+        .awaits_key = entry_awaits_share(entry) || entry->record.state == RECORD_AWAITING_KEY,
     };
 }
 

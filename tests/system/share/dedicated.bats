@@ -133,7 +133,6 @@ daves_launch() {
 }
 
 @test "a lying leader can migrate neither a stranger to it, nor it to a stranger" {
-    only_in_the_full_check
     node_refuses n1 "reserved for dedicated VMs" perimeter_ctl vm migrate far --node n1 --wait
     node_refuses n2 "has run other guests since it booted" perimeter_ctl vm migrate db --node n2 --wait
     guest_runs far n2
