@@ -113,6 +113,13 @@ tls_retry() {
     [[ $(tls_retry tc1 7440) == *0033000211ec* ]]
 }
 
+@test "a real boot leaves the record of guests empty, so the node is available for dedicated VMs" {
+    node_is_available() {
+        tccpctl node list -o json | jq -e 'any(.dedication == "available")'
+    }
+    closed_eventually node_is_available
+}
+
 @test "a VM with a NIC and a vTPM runs there, and its proof says that it has the host profile" {
     # TPM2_ReadClock tells how often the TPM was started. Its manufacture was the first time. A resume does not count.
     cat >user-data <<'END'
