@@ -15,7 +15,7 @@
 
 #include "lib/protocol/vm/launch_policy.h"
 
-/* Firmware, the stub and the kernel leave it alone, and no reference set that tccpctl makes judges
+/* Firmware and the unified kernel leave it alone, and no reference set that tccpctl makes judges
  * it. Members seal their seed to it, but a closed node is never a member. */
 enum { TENANCY_PCR = 15 };
 
