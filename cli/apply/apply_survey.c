@@ -6,6 +6,7 @@
 #include "lib/client/backup/rekey.h"
 #include "lib/client/base/files.h"
 #include "lib/client/disk/disk_find.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/owned_labels.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
@@ -96,6 +97,7 @@ static enum exit_code own_vm_open(const struct cli *cli, struct client_session *
             return report(cli, EXIT_FAILED, "continue it with `tccpctl vm rekey`, or add --cancel",
                           "the rekey of %s is unfinished", name);
         }
+        CLI_TRY(name_memory_check(session, name, vm));
         owned->response = TAKE(response);
         status = owned_vm_take(session, vm, owned, &refusal);
         return cli_check_either(cli, "open the VM", status, &refusal);

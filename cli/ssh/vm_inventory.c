@@ -11,6 +11,7 @@
 #include "cli/common/output.h"
 #include "cli/ssh/ssh_host.h"
 
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/owned_labels.h"
 #include "lib/client/vm/vm_state.h"
 
@@ -69,6 +70,7 @@ static enum exit_code host_visit(const struct cli *cli, struct client_session *s
     if (status != STATUS_OK) {
         return report_about(cli, "open the VM", id, status, &refusal);
     }
+    CLI_TRY(name_memory_check(session, owned.name, host.status));
     CLI_TRY(owned_labels_read(&cli->client, &owned, &host.labels));
     if (!label_filter_matches(cli, &host.labels)) {
         return EXIT_DONE;

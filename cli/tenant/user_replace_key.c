@@ -3,9 +3,9 @@
 #include "cli/vm/vm_owners.h"
 
 #include "lib/client/base/key_file.h"
-#include "lib/client/launch/network_key.h"
 #include "lib/client/library/image_library.h"
 #include "lib/client/vm/disk_copies.h"
+#include "lib/client/vm/former_keys.h"
 #include "lib/protocol/wire/signed_message.h"
 
 static const char what[] = "replace your key";

@@ -97,6 +97,8 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/health_text.c %D%/vm/health_text.h \
 	%D%/vm/listed_disk.c %D%/vm/listed_disk.h \
 	%D%/vm/migration_text.c %D%/vm/migration_text.h \
+	%D%/vm/former_keys.c %D%/vm/former_keys.h \
+	%D%/vm/name_memory.c %D%/vm/name_memory.h \
 	%D%/vm/name_scope.c %D%/vm/name_scope.h \
 	%D%/vm/owner_draft.c %D%/vm/owner_draft.h \
 	%D%/vm/owner_memory.c %D%/vm/owner_memory.h \

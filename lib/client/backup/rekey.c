@@ -9,6 +9,7 @@
 #include "lib/client/launch/launch.h"
 #include "lib/client/launch/network_key.h"
 #include "lib/client/vm/listed_disk.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/vm_change.h"
 #include "lib/crypto/entropy.h"
 
@@ -59,6 +60,9 @@ enum exit_code rekey_open(struct rekey *rekey, const char *word)
     /* Only the coordinator links the two, and could divert --no-share to any other VM. */
     name = phrase_of("%s", rekey->old.name);
     CLIENT_TRY(vm_reload(rekey->session, peer_of(&rekey->old), &rekey->old));
+    if (phase == REKEY_NEW_WAITING || rekey->old.status->rekey_phase != REKEY_OLD_REPLACED) {
+        CLIENT_TRY(name_memory_check(rekey->session, name.text, rekey->old.status));
+    }
     return strcmp(name.text, rekey->old.name) == 0
                ? EXIT_DONE
                : client_fail(session_context(rekey->session), EXIT_UNTRUSTED, "",
@@ -389,18 +393,24 @@ enum exit_code rekey_run(struct rekey *rekey)
     if (rekey->old.status->rekey_phase != REKEY_OLD_REPLACED) {
         CLIENT_TRY(hand_over(rekey));
     }
-    return finish(rekey);
+    CLIENT_TRY(finish(rekey));
+    name_memory_assign(rekey->session, rekey->successor.name, &rekey->successor);
+    name_memory_forget(rekey->session, &rekey->old.id);
+    return EXIT_DONE;
 }
 
 enum exit_code rekey_cancel(struct rekey *rekey)
 {
     const Tccp__VmStatus *old = rekey->old.status;
     const bool has_run = old->rekey_phase == REKEY_OLD_REPLACED;
+    const struct digest successor = peer_of(&rekey->old);
     char prefix[IMAGE_PATH_SIZE];
 
     CLIENT_TRY(image_prefix_choose(rekey, prefix));
-    CLIENT_TRY(vm_stop(rekey, has_run ? peer_of(&rekey->old) : rekey->old.id));
+    CLIENT_TRY(vm_stop(rekey, has_run ? successor : rekey->old.id));
     CLIENT_TRY(step_send(rekey, (Tccp__VmRekey){.step = REKEY_CANCEL}));
+    name_memory_forget(rekey->session, &successor);
+    name_memory_assign(rekey->session, rekey->old.name, &rekey->old);
     images_discard(prefix);
     return old->rekey_was_running ? vm_start(rekey, &rekey->old) : EXIT_DONE;
 }

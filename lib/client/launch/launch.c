@@ -12,6 +12,7 @@
 #include "lib/client/launch/launch_seal.h"
 #include "lib/client/launch/launch_share.h"
 #include "lib/client/library/image_library.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/unfinished_launch.h"
 #include "lib/client/vm/vm_wait.h"
 
@@ -196,6 +197,10 @@ static enum exit_code request_send(struct launch_job *launch, struct refusal *re
         if (!launch->request->is_repeat) {
             (void)unlink(launch->record_path);
         }
+    } else {
+        /* Without an answer, the VM may exist too. */
+        name_memory_launched(launch->session, launch->record.name, &launch->record.vm,
+                             &launch->request->predecessor, launch->spec.has_share);
     }
     return exit_code;
 }

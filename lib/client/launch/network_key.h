@@ -39,8 +39,4 @@ enum exit_code network_key_choose(struct client_session *session,
  * can open its boot data, and may be the coordinator. */
 bool network_key_is_withheld(const struct client_context *client, const struct owned_vm *vm);
 
-/* Records in the state directory that one key, and all that it had replaced, were the other's. */
-enum exit_code former_key_record(const struct client_context *client, const struct digest *present,
-                                 const struct digest *former);
-
 #endif

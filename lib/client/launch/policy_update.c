@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/client/launch/network_key.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/policy_memory.h"
 #include "lib/crypto/entropy.h"
 #include "lib/protocol/token/token_claims.h"
@@ -254,6 +255,10 @@ enum exit_code policy_update_send(struct client_session *session, const struct o
     }
     if (session_refusal(session) != REFUSAL_NONE) {
         return client_refuse(client, what, session_refusal_said(session));
+    }
+    if (exit_code == EXIT_DONE && strcmp(vm->name, update->settings.name) != 0) {
+        name_memory_forget(session, &vm->id);
+        name_memory_assign(session, update->settings.name, vm);
     }
     if (exit_code == EXIT_DONE && !policy_memory_raise(session, change)) {
         client_alert(client, "policy-not-remembered",

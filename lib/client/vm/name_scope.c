@@ -7,7 +7,6 @@
 #include <string.h>
 
 enum {
-    ID_PREFIX_LENGTH_MIN = 8,
     /* A stranger can try ids until one begins with a name such as 20261226, but not with 16 digits
      * of somebody else's choice. */
     FOREIGN_PREFIX_LENGTH_MIN = 16,
@@ -103,7 +102,9 @@ bool name_scope_matches(const struct name_scope *scope, const char *word, const 
                         struct view id, struct listed_owner owner)
 {
     if (scope->reach == REACH_ALL || name_scope_prefers(scope, owner)) {
-        return strcmp(name, word) == 0 || begins_with(id, word, ID_PREFIX_LENGTH_MIN);
+        /* No name is as long as an id, unless the coordinator lies. */
+        return (strcmp(name, word) == 0 && strlen(word) < HEX_SIZE(SHA256_SIZE) - 1) ||
+               begins_with(id, word, ID_PREFIX_LENGTH_MIN);
     }
     return scope->reach == REACH_ALL_IDS && begins_with(id, word, FOREIGN_PREFIX_LENGTH_MIN);
 }

@@ -12,6 +12,8 @@
 #include "lib/client/base/context.h"
 #include "lib/client/session/session.h"
 
+enum { ID_PREFIX_LENGTH_MIN = 8 };
+
 /* The first owner of a listed VM or disk. */
 struct listed_owner {
     struct view key_id;

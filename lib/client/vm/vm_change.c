@@ -3,6 +3,7 @@
 #include "lib/base/time_text.h"
 #include "lib/client/vm/disk_copies.h"
 #include "lib/client/vm/listed_disk.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/policy_memory.h"
 #include "lib/client/vm/vm_hints.h"
 #include "lib/client/vm/vm_migrate.h"
@@ -392,5 +393,7 @@ enum exit_code client_vm_delete(struct client_session *session, const struct vm_
         vm_tpm_warn(session_context(session), VTPM_DELETED);
     }
     message.keep_files = disk_is_kept(result->vm->disk, options->erases_now);
-    return vm_goal_reach(session, target, &goal, result);
+    CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
+    name_memory_forget(session, &result->subject.vm);
+    return EXIT_DONE;
 }

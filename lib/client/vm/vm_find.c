@@ -1,6 +1,7 @@
 #include "lib/client/vm/vm_find.h"
 
 #include "lib/base/text.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/unfinished_launch.h"
 #include "lib/protocol/vm/rekey.h"
 
@@ -255,9 +256,16 @@ enum exit_code vm_look_up_if_any(struct client_session *session, const char *wor
     CLIENT_TRY(vms_ask_about(session, word, whole, ret_response));
     CLIENT_TRY(name_scope_read(session, &scope));
     *ret_vm = vm_find((*ret_response)->vms, word, &scope, &matches);
+    /* A deleted VM cannot be authenticated, and so cannot take the place of a remembered one. */
+    if (*ret_vm && vm_is_in(*ret_vm, WIRE_VM_DELETED) &&
+        !name_memory_expects(session, word, *ret_vm)) {
+        *ret_vm = NULL;
+        return EXIT_DONE;
+    }
     if (*ret_vm) {
         struct digest id;
 
+        CLIENT_TRY(name_memory_check(session, word, *ret_vm));
         if (digest_of_view(protobuf_view((*ret_vm)->vm), &id) == STATUS_OK) {
             unfinished_launch_warn(session_context(session), &id, (*ret_vm)->name);
         }

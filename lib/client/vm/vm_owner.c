@@ -1,6 +1,7 @@
 #include "lib/client/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/owner_memory.h"
 #include "lib/client/vm/policy_memory.h"
 
@@ -131,6 +132,7 @@ enum status owned_vm_take(const struct client_session *session, const Tccp__VmSt
         return refuse(refusal, REFUSAL_PROOF,
                       "it was launched under another name, or by another key");
     }
+    name_memory_learn(session, owned);
     /* Words that do not open are none: they must not lock the owner out. */
     (void)!vm_box_open(owned->secret.key, BOX_LAST_WORDS, &owned->id, protobuf_view(vm->last_words),
                        &owned->last_words);

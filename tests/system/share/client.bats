@@ -178,12 +178,40 @@ page_has() {
     [ "$(service_of plain)" = "$(service_of vault)" ]
 }
 
+@test "a name follows the user's rename and delete, and is refused after another machine's change" {
+    local hint
+
+    customer vm launch image --name named --share --no-wait
+    customer vm stop named --force --yes
+    customer vm policy set named --name renamed
+    [ "$(find carol/.local/state/tccp/names -name "$(customer_json .vm vm get renamed)-*" | wc -l)" = 1 ]
+    mkdir -p laptop/.local/state/tccp
+    cp -a carol/.config laptop
+    cp -a carol/.local/state/tccp/names laptop/.local/state/tccp
+    customer vm delete renamed --yes
+    user=laptop customer vm launch image --name renamed --no-share --no-wait
+    lacks_share renamed
+    user=laptop lacks_share renamed
+    remove renamed
+
+    customer vm launch image --name named --share --no-wait
+    user=laptop remove named
+    user=laptop customer vm launch image --name named --no-share --no-wait
+    run -3 customer vm console named
+    hint=${output##*or remove }
+    lacks_share "$(user=laptop customer_json .vm vm get named)"
+    rm "$hint"
+    remove named
+}
+
 @test "a rekey keeps the service, unless it is given another" {
     is_long
     customer vm rekey plain --yes --grace 1s --share-key operator.key.pub
     run -0 customer vm rekey plain --yes --grace 1s
     [[ $output == *"goes to the same service"* ]]
     [ "$(service_of plain)" = "$(base64 -d operator.key.pub | digest -)" ]
+    customer vm rekey plain --yes --grace 1s --no-share
+    lacks_share plain
 }
 
 @test "an image from a disk file is sealed apart for VMs with a share" {

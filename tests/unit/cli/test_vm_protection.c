@@ -424,6 +424,110 @@ TEST_WITH(a_rekey_cannot_be_diverted_to_another_vm, set_up, tear_down)
     assert_non_null(strstr(cloud->said.error, "db replaces web"));
 }
 
+static const char *word_to_open;
+
+static enum exit_code word_open(struct cli *cli)
+{
+    OWN(client_session) struct client_session *session = NULL;
+    OWN(owned_vm) struct owned_vm vm = {0};
+
+    CLI_TRY(cli_session_open(cli, false, &session));
+    return vm_owner_open(session, word_to_open, &vm);
+}
+
+/* `owner` is the value of --owner, or NULL. */
+static enum exit_code open_as(struct cloud *cloud, const char *word, const char *owner)
+{
+    struct member member;
+    struct run run;
+
+    member_start(&member, cloud->world, answer, cloud, ROLE_MEMBER,
+                 cloud->world->perimeter->tc_sign);
+    run_new(&run, cloud->world, member.address);
+    run.cli.client.owner = owner;
+    word_to_open = word;
+    run_captured(&run, word_open, &cloud->said);
+    member_stop(&member);
+    return cloud->said.exit_code;
+}
+
+/* The coordinator shows a new VM from now on. It lists a launcher as the user's former key. */
+static struct hex_digest vm_swap(struct cloud *cloud, const char *name,
+                                 const struct private_key *launcher, bool has_share)
+{
+    static struct digest launch_key;
+
+    cloud->fields.nonce[0]++;
+    cloud->vm.name = protobuf_string(name);
+    cloud->vm.launch_key.len = 0;
+    cloud->launcher = launcher;
+    cloud->has_share = has_share;
+    if (launcher) {
+        launch_key = sha256(private_key_spki(launcher));
+        cloud->vm.launch_key = protobuf_data(digest_view(&launch_key));
+    }
+    bytes_free(&cloud->request);
+    request_make(cloud);
+    return hex_digest(&cloud->fields.vm);
+}
+
+TEST_WITH(a_name_with_a_share_passes_only_to_the_users_own_vm_with_a_share, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+    struct hex_digest mine, other;
+
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_DONE);
+    (void)vm_swap(cloud, "web", cloud->world->server, false);
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_DONE);
+    mine = vm_swap(cloud, "web", NULL, true);
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_DONE);
+
+    other = vm_swap(cloud, "web", cloud->world->server, true);
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_UNTRUSTED);
+    assert_non_null(strstr(cloud->said.error, mine.text));
+    /* Its id works, and gives it no right to the name. */
+    assert_int_equal(open_as(cloud, other.text, NULL), EXIT_DONE);
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_UNTRUSTED);
+    (void)vm_swap(cloud, "web", NULL, false);
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_UNTRUSTED);
+    (void)vm_swap(cloud, "db", NULL, true);
+    cloud->vm.name = protobuf_string("web");
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_UNTRUSTED);
+    assert_non_null(strstr(cloud->said.error, mine.text));
+    (void)vm_swap(cloud, "web", NULL, true);
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_DONE);
+}
+
+TEST_WITH(a_vm_that_is_named_after_an_id_does_not_answer_to_it, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+    struct hex_digest mine = vm_swap(cloud, "web", NULL, true);
+
+    assert_int_equal(open_as(cloud, "web", NULL), EXIT_DONE);
+    cloud->vm.name = mine.text;
+    cloud->fields.vm.bytes[0]++;
+    assert_int_equal(open_as(cloud, mine.text, NULL), EXIT_NOT_FOUND);
+    mine.text[16] = '\0';
+    (void)vm_swap(cloud, mine.text, cloud->world->server, true);
+    assert_int_equal(open_as(cloud, mine.text, NULL), EXIT_UNTRUSTED);
+}
+
+TEST_WITH(a_colleagues_name_stays_with_the_launcher_that_was_verified, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+
+    cloud->vm.customer_name = protobuf_string("carol");
+    for (unsigned i = 0; i < 2; i++) {
+        (void)vm_swap(cloud, "web", cloud->world->server, true);
+        cloud->vm.customer = TAKE(cloud->vm.launch_key);
+        assert_int_equal(open_as(cloud, "web", "carol"), EXIT_DONE);
+    }
+    (void)vm_swap(cloud, "web", cloud->world->perimeter->tc_sign, true);
+    cloud->vm.customer = TAKE(cloud->vm.launch_key);
+    assert_int_equal(open_as(cloud, "web", "carol"), EXIT_UNTRUSTED);
+    assert_non_null(strstr(cloud->said.error, "shows another VM"));
+}
+
 TEST(a_listed_name_cannot_hide_the_end_of_the_sentence)
 {
     const struct vm_protection failed = {.level = PROTECTION_FAILED};
