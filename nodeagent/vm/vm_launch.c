@@ -302,12 +302,13 @@ void entry_let_run(struct vm_entry *entry)
  * is one that moves, and brings its keys. A grant can arrive first. */
 static bool awaits_keys(const struct vm_entry *entry)
 {
+    const struct guest_notes *notes = notes_of(entry);
     const bool has_order = entry->launched.generation != 0;
 
     /* SHARE-8: only a guest whose images QEMU has closed may wait for the customer. */
     if (entry_awaits_share(entry)) {
         return vm_was_found_paused(entry->qemu.handle) &&
-               (entry->needs_keys || notes_of(entry)->needs_keys);
+               (entry->needs_keys || (notes && notes->needs_keys));
     }
     return entry->image_key.size == 0 &&
            (entry->needs_keys || (vm_was_found_paused(entry->qemu.handle) && !has_order));
