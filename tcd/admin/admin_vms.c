@@ -11,6 +11,7 @@
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/cpus.h"
+#include "tcd/core/vm/dedication.h"
 #include "tcd/core/vm/rescue_run.h"
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/suspension.h"
@@ -270,12 +271,14 @@ void admin_vm_rekey(struct admin_call *call)
                                      .keeps_files = request->keep_files,
                                      .origin = protobuf_view(request->origin),
                                      .heritage = protobuf_view(request->heritage)}};
+    const struct registry *registry = admin_registry(call->session->admin);
     const struct digest *caller = &call->session->key_id;
     struct refusal refusal;
 
     if (vm && request->step == REKEY_BEGIN && vm_is_owned_by(vm, caller) &&
-        private_check_rekey(admin_registry(call->session->admin), vm, caller, request->gives_share,
-                            &refusal) != STATUS_OK) {
+        (private_check_rekey(registry, vm, caller, request->gives_share, &refusal) != STATUS_OK ||
+         dedication_check_rekey(registry, vm, caller, request->gives_share, &refusal) !=
+             STATUS_OK)) {
         admin_refuse_with(call, refusal.code, "%s", refusal.detail);
         return;
     }

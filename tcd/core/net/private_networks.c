@@ -21,14 +21,24 @@ const char *private_condition_name(enum private_condition condition)
     return names[condition];
 }
 
-enum private_condition private_condition_of(const struct registry *registry, const struct vm *vm)
+static bool node_is_good(const struct node *node)
+{
+    return node && node->in_manifest && node->standing == NODE_GOOD;
+}
+
+bool private_is_expelled(const struct registry *registry, const struct vm *vm)
 {
     const struct node *node = registry_node(registry, vm->owner.node);
 
+    return health_holds(vm) || (node ? !node_is_good(node) : !vm_has_ended(vm));
+}
+
+enum private_condition private_condition_of(const struct registry *registry, const struct vm *vm)
+{
     if (vm_has_ended(vm)) {
         return PRIVATE_NOT_RUNNING;
     }
-    if (!node || !node->in_manifest || node->standing != NODE_GOOD) {
+    if (!node_is_good(registry_node(registry, vm->owner.node))) {
         return PRIVATE_NODE_NOT_GOOD;
     }
     if (health_holds(vm)) {

@@ -26,6 +26,8 @@ enum private_condition {
 const char *private_condition_name(enum private_condition condition);
 /* Leases and registrations play no part, so a VM stays listed while its agent is away. */
 enum private_condition private_condition_of(const struct registry *registry, const struct vm *vm);
+/* Whether its node or its health speaks against the member, even if it has ended since. */
+bool private_is_expelled(const struct registry *registry, const struct vm *vm);
 
 bool private_is_member(const struct vm *vm);
 /* The VMs that name this one's network, including itself. Ask private_is_member() of each. */

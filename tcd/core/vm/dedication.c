@@ -3,7 +3,9 @@
 #include "lib/protocol/vm/tenancy.h"
 #include "tcd/core/cluster/nodes.h"
 #include "tcd/core/codec/digest.h"
+#include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
+#include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/suspension.h"
 #include "tcd/core/vm/vms.h"
 
@@ -71,8 +73,8 @@ bool dedication_allows(const struct node *node, const struct vm *vm)
 
 static bool reserves(const struct vm *vm, const struct node *node)
 {
-    const bool comes_back =
-        suspension_is_saved(vm) || (vm->state == VM_LOST && vm->policy.may_restart);
+    const bool comes_back = suspension_is_saved(vm) || vm->shutdown.has_begun ||
+                            (vm->state == VM_LOST && vm->policy.may_restart);
 
     return vm->policy.dedicated &&
            (vm_holds_node(vm, node->id) || vm->peer.node == node->id || comes_back);
@@ -86,6 +88,19 @@ const struct vm *dedication_holder(const struct node *node)
         }
     }
     return NULL;
+}
+
+/* A VM keeps the tenant of the key that has launched it, even after that key has lost it. Such a
+ * key must not bring further guests to the node. */
+static bool welcomes(const struct vm *holder, const struct node *node,
+                     const struct placement_demand *demand, const struct digest *tenant)
+{
+    const struct vm *vm = demand->vm;
+    const bool is_there = vm && (vm->owner.node == node->id || vm->peer.node == node->id);
+
+    return is_of_tenant(holder, tenant) &&
+           (is_there || vm == holder ||
+            vm_is_owned_by(holder, vm ? &vm->customer : &demand->customer));
 }
 
 enum objection dedication_objection(const struct node *node, const struct placement_demand *demand)
@@ -107,12 +122,40 @@ enum objection dedication_objection(const struct node *node, const struct placem
     for (unsigned i = 0; i < node->vm_count; i++) {
         const struct vm *other = node->vms[i];
 
-        if ((reserves(other, node) || (displaces && vm_holds_node(other, node->id))) &&
-            !is_of_tenant(other, &tenant)) {
-            return is_dedicated ? OBJECTION_NOT_FRESH : OBJECTION_RESERVED;
+        if (reserves(other, node) && !welcomes(other, node, demand, &tenant)) {
+            return OBJECTION_RESERVED;
+        }
+        if (displaces && vm_holds_node(other, node->id) && !is_of_tenant(other, &tenant)) {
+            return OBJECTION_NOT_FRESH;
         }
     }
     return OBJECTION_NONE;
+}
+
+enum status dedication_check_rekey(const struct registry *registry, const struct vm *old,
+                                   const struct digest *customer, bool has_share,
+                                   struct refusal *ret_refusal)
+{
+    const struct digest tenant = tenant_of(customer, old->guest_version, &old->policy, has_share);
+    const struct account account = registry_account(registry, customer);
+    const uint64_t more[BOUND_COUNT] = {[BOUND_DEDICATED] =
+                                            !digest_equal(customer, &old->customer)};
+    const struct node *node;
+
+    /* A rekey that begins again has passed this check, and its first successor is in the way. */
+    if (!old->policy.dedicated || is_of_tenant(old, &tenant) || !digest_is_zero(&old->rekey.peer)) {
+        return STATUS_OK;
+    }
+    TRY(quota_check_account(registry, &account, more, ret_refusal));
+    for (size_t cursor = 0; (node = registry_node_next(registry, &cursor));) {
+        if (node->id != old->owner.node && node->standing == NODE_GOOD &&
+            dedication_is_clean(node, &tenant)) {
+            return STATUS_OK;
+        }
+    }
+    return refuse(ret_refusal, REFUSAL_NO_PLACEMENT,
+                  "its successor counts as another customer's VM, and needs a node of its own: ask "
+                  "an operator to make one available for dedicated VMs");
 }
 
 enum dedication dedication_of(const struct node *node)

@@ -4,8 +4,8 @@
  * - A node's record combines its quoted PCR with every key that was released to it in this boot. So
  *   a guest is in the record before it can take over the agent, and need not wait for a quote.
  * - Within one boot, the record only goes from zero to one tenant, and from there to the stranger.
- * - A dedicated VM reserves each node that has a copy of it or its local disk. While it is lost or
- *   suspended, it also reserves its last node, so that it can come back after a reboot.
+ * - A dedicated VM reserves each node that has a copy of it or its local disk. While it is lost,
+ *   suspended or shut down for maintenance, it also reserves its last node, so that it can return.
  * - A dedicated VM is not placed where it would lock another tenant out of a local disk.
  */
 #ifndef TCCP_CORE_DEDICATION_H
@@ -19,6 +19,10 @@ bool dedication_is_clean(const struct node *node, const struct digest *tenant);
 bool dedication_allows(const struct node *node, const struct vm *vm);
 /* OBJECTION_RESERVED, OBJECTION_NOT_FRESH or OBJECTION_NONE. */
 enum objection dedication_objection(const struct node *node, const struct placement_demand *demand);
+/* Refuses a rekey whose successor could not be launched, while the old VM still runs. */
+WARN_UNUSED enum status dedication_check_rekey(const struct registry *registry,
+                                               const struct vm *old, const struct digest *customer,
+                                               bool has_share, struct refusal *ret_refusal);
 
 /* What the node can offer to a customer who has no VM there. */
 enum dedication {

@@ -183,9 +183,11 @@ static enum objection guest_objection(const struct node *node,
         return OBJECTION_NONE;
     }
     if (host->guest_version < demand->guest_version ||
-        !node_has(node, demand->needs & ~with_own_objection) ||
-        (demand->policy->dedicated && !node_has(node, CAPABILITY_DEDICATED))) {
+        !node_has(node, demand->needs & ~with_own_objection)) {
         return OBJECTION_RELEASE;
+    }
+    if (demand->policy->dedicated && !node_has(node, CAPABILITY_DEDICATED)) {
+        return OBJECTION_NO_RECORD;
     }
     if (!node_has(node, demand->needs & CAPABILITY_DATA_DISKS)) {
         return OBJECTION_SECOND_DISKS;
@@ -515,6 +517,7 @@ static void write_objection(struct writer *writer, const struct registry *regist
         [OBJECTION_FIRMWARE] = "without the firmware",
         [OBJECTION_HEALTH] =
             "of a release that does not watch the health of VMs as its policy asks",
+        [OBJECTION_NO_RECORD] = "without the record of guests that a dedicated VM needs",
         [OBJECTION_VTPM] = "without swtpm",
         [OBJECTION_CPU_LEVEL] = "without the CPU level",
         [OBJECTION_NETWORK] = "without the network",
@@ -527,8 +530,7 @@ static void write_objection(struct writer *writer, const struct registry *regist
         [OBJECTION_CPU_FEATURES] = "without",
         [OBJECTION_SPREAD] = "with another VM of its spread group",
         [OBJECTION_RESERVED] = "reserved for dedicated VMs",
-        [OBJECTION_NOT_FRESH] =
-            "not free for a dedicated VM until an operator drains and reboots it",
+        [OBJECTION_NOT_FRESH] = "not free for a dedicated VM (`node list` shows an operator why)",
         [OBJECTION_MEMORY] = "too little memory left",
     };
 

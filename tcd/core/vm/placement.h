@@ -61,6 +61,7 @@ enum objection {
     OBJECTION_SECOND_DISKS,   /* ... or VMs that have some */
     OBJECTION_DISK_BACKUPS,   /* ... or those of backups */
     OBJECTION_HEALTH,         /* its software does not look after a VM's health */
+    OBJECTION_NO_RECORD,      /* It does not record whose guests it has run. */
     OBJECTION_FIRMWARE,
     OBJECTION_VTPM,
     OBJECTION_CPU_LEVEL,

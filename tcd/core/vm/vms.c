@@ -285,6 +285,7 @@ enum refusal_code vm_check_placement(struct registry *registry, const struct nod
     case OBJECTION_SECOND_DISKS:
     case OBJECTION_DISK_BACKUPS:
     case OBJECTION_HEALTH:
+    case OBJECTION_NO_RECORD:
     case OBJECTION_FIRMWARE:
     case OBJECTION_VTPM:
     case OBJECTION_CPU_LEVEL:

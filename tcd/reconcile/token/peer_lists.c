@@ -211,9 +211,7 @@ static void settling_update(struct peer_list *list, const struct registry *regis
     bool has_expelled = false;
 
     for (const struct group_member *at = private_network_first(registry, vm); at; at = at->next) {
-        const enum private_condition condition = private_condition_of(registry, at->vm);
-
-        has_expelled |= condition == PRIVATE_NODE_NOT_GOOD || condition == PRIVATE_SUSPENDED;
+        has_expelled |= private_is_expelled(registry, at->vm);
         list->is_settling |= is_awaited(registry, at->vm);
     }
     if (!was_settling) {

@@ -116,7 +116,7 @@ daves_launch() {
     guest_runs far n2
     node_shows n2 needs-reboot
     run ! customer vm migrate db --wait
-    [[ $output == *"not free for a dedicated VM until an operator drains and reboots it"* ]]
+    [[ $output == *"not free for a dedicated VM"* ]]
 }
 
 @test "the nodes refuse what a lying leader orders, also after their agents restart" {
@@ -191,6 +191,8 @@ daves_launch() {
     node_reboot n1
     customer vm launch image --name early --node n1 --ephemeral --wait
     run ! has_record n1
+    run ! customer vm launch image --name second --dedicated --node n1 --ephemeral
+    [[ $output == *"without the record of guests"* ]]
     echo 'record-tenants = true' >>n1/nodeagent.conf
     agent_restart n1
     eventually 60 n1 -- has_record n1
@@ -208,6 +210,6 @@ daves_launch() {
     customer vm copy db twin --wait
     is_proved_dedicated twin
     vm_remove twin
-    customer vm rekey db --yes
+    customer vm rekey db --grace 1s --yes
     [ "$(customer_json .dedicated vm get db)" = true ]
 }

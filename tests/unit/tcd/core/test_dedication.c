@@ -187,3 +187,34 @@ TEST(no_policy_change_drops_it)
     assert_verdict(change, "policy-change");
     assert_verdict(fixture_policy_change(fixture_vm(&fixture, 1)), "none");
 }
+
+TEST(a_first_owner_who_was_removed_brings_no_further_guest)
+{
+    const enum owner_role roles[3] = {OWNER_NONE, OWNER_ADMIN, OWNER_NONE};
+
+    fixture_must(&fixture, launch(FIXTURE_ALICE, DEDICATED, 1, 0));
+    fixture_bring_up(&fixture, 1);
+    fixture_must(&fixture, fixture_owners_change(&fixture_vm(&fixture, 1)->disk, roles));
+    assert_verdict(launch(FIXTURE_ALICE, CLOSED, 2, 0), "stale-version");
+}
+
+static enum refusal_code rekey_verdict(uint64_t customer, bool has_share)
+{
+    const struct digest key = fixture_key_id(customer);
+    struct refusal refusal = {0};
+
+    (void)!dedication_check_rekey(fixture.registry, fixture_vm(&fixture, 1), &key, has_share,
+                                  &refusal);
+    return refusal.code;
+}
+
+TEST(a_rekey_for_another_tenant_needs_a_quota_and_a_free_node)
+{
+    fixture_must(&fixture, launch(FIXTURE_ALICE, DEDICATED, 1, 0));
+    assert_int_equal(rekey_verdict(FIXTURE_BOB, false), REFUSAL_QUOTA);
+    assert_int_equal(rekey_verdict(FIXTURE_ALICE, true), REFUSAL_NONE);
+    fixture_must(&fixture, launch(FIXTURE_BOB, CLOSED, 2, 1));
+    fixture_must(&fixture, launch(FIXTURE_BOB, CLOSED, 3, 2));
+    assert_int_equal(rekey_verdict(FIXTURE_ALICE, true), REFUSAL_NO_PLACEMENT);
+    assert_int_equal(rekey_verdict(FIXTURE_ALICE, false), REFUSAL_NONE);
+}
