@@ -154,6 +154,22 @@ enum exit_code client_refuse(const struct client_context *client, const char *wh
                                         : refusal_hint(refusal->code));
 }
 
+/* The general hints of these refusals say nothing about dedicated VMs. */
+static const char *hint_for_dedicated(const struct refusal *refusal, const char *hint)
+{
+    if (refusal->code == REFUSAL_QUOTA && strstr(refusal->detail, "dedicated: the limit")) {
+        return "ask the operator to raise it with `tccpctl quota set USER --dedicated N`";
+    }
+    if (refusal->code == REFUSAL_NO_PLACEMENT && hint && strstr(hint, "try again when") &&
+        (strstr(refusal->detail, "not free for a dedicated VM") ||
+         strstr(refusal->detail, "reserved for dedicated VMs"))) {
+        return "try again when a node is free; your other VMs can share one with a dedicated VM "
+               "only if the same key has launched them, they have the latest format and need "
+               "closed hosts, and all or none have a key share";
+    }
+    return hint;
+}
+
 enum exit_code client_refuse_with(const struct client_context *client, const char *what,
                                   const struct refusal *refusal, const char *hint)
 {
@@ -162,7 +178,7 @@ enum exit_code client_refuse_with(const struct client_context *client, const cha
     (void)snprintf(message, sizeof message, "cannot %s: %s%s%s%s", what,
                    refusal_sentence(refusal->code), *refusal->detail ? " (" : "", refusal->detail,
                    *refusal->detail ? ")" : "");
-    failure_send(client, refusal_name(refusal->code), message, hint);
+    failure_send(client, refusal_name(refusal->code), message, hint_for_dedicated(refusal, hint));
     return exit_code_of(refusal->code);
 }
 

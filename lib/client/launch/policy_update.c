@@ -101,10 +101,18 @@ static enum exit_code settings_check(const struct client_context *client, const 
 
     if (vm_settings_check_step(&vm->settings, wanted, owned_vm_is_shared(vm), &refusal) !=
         STATUS_OK) {
-        return client_refuse_with(client, what, &refusal,
-                                  refusal.code == REFUSAL_NOT_AUTHORIZED
-                                      ? "ask its first owner"
-                                      : refusal_hint(refusal.code));
+        struct phrase hint = phrase_of("%s", refusal_hint(refusal.code));
+
+        if (refusal.code == REFUSAL_NOT_AUTHORIZED) {
+            hint = phrase_of("ask its first owner");
+        } else if (wanted->policy.dedicated && !vm->settings.policy.dedicated) {
+            hint =
+                vm->status->disk_lasts
+                    ? phrase_of("`tccpctl vm copy %s NEW-NAME --dedicated` makes a dedicated copy",
+                                scoped_name_of(client, vm->name).text)
+                    : phrase_of("launch a new VM with --dedicated");
+        }
+        return client_refuse_with(client, what, &refusal, hint.text);
     }
     if (lacking) {
         refusal = refusal_make(REFUSAL_POLICY_CHANGE, "the VM's format is too old for %s", lacking);

@@ -84,7 +84,7 @@ daves_launch() {
     node_becomes n1 available
     node_becomes n2 available
     run ! customer vm launch image --name db --dedicated
-    [[ $output == *"dedicated: the limit is 0"*"ask the operator"* ]]
+    [[ $output == *"dedicated: the limit is 0"*"ask the operator"*"quota set USER --dedicated N"* ]]
     perimeter_ctl quota set carol --dedicated 3
     [ "$(customer_json '.[0].dedicated.limit' quota list)" = 3 ]
 }
@@ -116,7 +116,10 @@ daves_launch() {
     guest_runs far n2
     node_shows n2 needs-reboot
     run ! customer vm migrate db --wait
-    [[ $output == *"not free for a dedicated VM"* ]]
+    [[ $output == *"not free for a dedicated VM"*"all or none have a key share"* ]]
+    image_seal unlike
+    run ! customer vm launch unlike --name second --dedicated --share
+    [[ $output == *"not free for a dedicated VM"*"all or none have a key share"* ]]
 }
 
 @test "the nodes refuse what a lying leader orders, also after their agents restart" {
@@ -200,6 +203,17 @@ daves_launch() {
     node_refuses n1 "has run other guests since it booted" \
         customer vm launch image --name second --dedicated --node n1 --ephemeral --wait
     vm_remove second
+}
+
+@test "no change adds the setting, but a copy can" {
+    customer vm launch image --name common --node n2 --wait
+    customer vm stop common --force --yes --wait
+    run ! customer vm policy set common --dedicated --yes
+    [[ $output == *"tccpctl vm copy common NEW-NAME --dedicated"* ]]
+    customer vm copy common own --dedicated --wait
+    is_proved_dedicated own
+    vm_remove own
+    vm_remove common
 }
 
 @test "no change drops the setting, and a copy inherits it" {
