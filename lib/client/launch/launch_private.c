@@ -18,9 +18,13 @@ enum exit_code launch_private_begin(struct launch_job *launch, bool is_trial)
         return EXIT_DONE;
     }
     if (is_inherited && launch->spec.has_share && !source->spec.has_share) {
+        const struct phrase leave =
+            phrase_of("stop it, leave with `tccpctl vm policy set %s --private none`, rekey it, "
+                      "and then join a network whose members have shares",
+                      settings->name);
+
         return client_fail(launch->client, EXIT_USAGE,
-                           is_rekey ? "stop it, leave with `tccpctl vm policy set --private none`, "
-                                      "rekey it, and then join a network whose members have shares"
+                           is_rekey ? leave.text
                                     : "name a network with --private, or use --private none",
                            "%s gains a key share, so it does not stay in the private network %s",
                            settings->name, network);

@@ -82,23 +82,39 @@ static enum exit_code member_ask(struct client_session *session, const Tccp__VmS
     return EXIT_DONE;
 }
 
+static struct phrase share_hint(const struct network_candidate *candidate,
+                                const Tccp__VmsReply *vms)
+{
+    const char *wanted = candidate->has_share ? "--no-share" : "--share";
+
+    for (size_t i = 0; i < vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = vms->vms[i];
+
+        if (!view_equal(protobuf_view(vm->vm), digest_view(&candidate->replaces))) {
+            continue;
+        }
+        if (*vm->private_network) {
+            return phrase_of("only a rekey outside a network gives or takes a share: stop the VM, "
+                             "and leave with `tccpctl vm policy set %s --private none`",
+                             vm->name);
+        }
+        return phrase_of("first run `tccpctl vm rekey %s %s`", vm->name, wanted);
+    }
+    return phrase_of("launch it with %s and without %s, or name another --private network", wanted,
+                     candidate->has_share ? "--share or --share-key" : "--no-share");
+}
+
 static enum exit_code share_check(const struct client_context *client,
                                   const struct network_candidate *candidate,
-                                  const Tccp__VmStatus *member)
+                                  const Tccp__VmsReply *vms, const Tccp__VmStatus *member)
 {
     const bool has_share = member->share_service.len > 0;
-    const char *hint = has_share ? "launch it with --share, or name another --private network"
-                                 : "launch it with --no-share, or name another --private network";
 
     if (has_share == candidate->has_share ||
         view_equal(protobuf_view(member->vm), digest_view(&candidate->replaces))) {
         return EXIT_DONE;
     }
-    if (!digest_is_zero(&candidate->replaces)) {
-        hint = "only `tccpctl vm rekey` gives or takes a share, and only outside a network: "
-               "`tccpctl vm policy set --private none` leaves one";
-    }
-    return client_fail(client, EXIT_FAILED, hint,
+    return client_fail(client, EXIT_FAILED, share_hint(candidate, vms).text,
                        "%s cannot be in the private network %s: its members have %s key share, "
                        "and all must be alike",
                        candidate->settings->name, candidate->settings->policy.private_network,
@@ -122,7 +138,7 @@ static enum exit_code members_survey(struct client_session *session,
             !view_equal(protobuf_view(vm->customer), digest_view(&caller))) {
             continue;
         }
-        CLIENT_TRY(share_check(client, candidate, vm));
+        CLIENT_TRY(share_check(client, candidate, response->vms, vm));
         if (candidate->has_share && vm->share_service.len > 0 && key->size == 0) {
             is_inherited |= vm->launch_key.len > 0;
             CLIENT_TRY(member_ask(session, vm, network, key));

@@ -100,7 +100,7 @@ page_has() {
 
 @test "a VM without a share or without a NIC is refused before anything is sealed" {
     run -1 customer vm launch image.raw --name plain --private acme --no-share --no-ssh-key
-    [[ $output == *"its members have a key share"* && $output == *"with --share"* ]]
+    [[ $output == *"its members have a key share"* && $output == *"with --share and without --no-share"* ]]
     run -64 customer vm launch image.raw --name plain --private acme --share --no-network
     [[ $output == *"needs a NIC"* ]]
     [ ! -e carol/.local/state/tccp/images ]
@@ -164,13 +164,17 @@ page_has() {
     customer vm import twin --name alone --private none --no-wait
     has_key none bare alone
     halt twin alone
+    run -1 launch odd --share --private open
+    [[ $output == *"with --no-share and without --share"* ]]
+    run -1 customer vm policy set alone --private open
+    [[ $output == *"tccpctl vm rekey alone --no-share"* && $output != *"--private none"* ]]
 }
 
 @test "a VM that gains a share does not inherit a network" {
     is_long
     customer vm proof get bare --wait
     run -64 customer vm rekey bare --share --yes
-    [[ $output == *"gains a key share"* ]]
+    [[ $output == *"gains a key share"*"vm policy set bare --private none"* ]]
     [ "$(customer_json .state vm get bare)" = running ]
     run -64 customer vm copy bare dressed --out dressed --share
     [[ $output == *"gains a key share"* ]]
@@ -180,7 +184,7 @@ page_has() {
 @test "a rekey keeps the key, and does not drop the share of a member" {
     is_long
     run -1 customer vm rekey db --no-share --yes
-    [[ $output == *"--private none"* ]]
+    [[ $output == *"vm policy set db --private none"* ]]
     customer vm rekey db --yes --grace 1s
     has_key "$(<acme.key)" db
 }
