@@ -61,23 +61,56 @@ static enum exit_code manifests_read(const struct share_call *call,
     return client_check_either(&call->client, "trust the bundle", status, &refusal);
 }
 
-static enum exit_code manifests_fetch(struct share_call *call,
+/* This needs no coordinator. The key's id is the one that `tccpctl vm get` shows. */
+static void state_print(const struct share_call *call)
+{
+    (void)printf("%-10s %s\n", "directory", call->state.directory);
+    if (call->key) {
+        const struct digest id = sha256(private_key_spki(call->key));
+
+        (void)printf("%-10s %s\n", "key", hex_short(digest_view(&id)).text);
+    }
+    (void)printf("%-10s %s\n", "pinned",
+                 file_exists(share_state_path(&call->state, "pin", NULL).text) ? "yes" : "no");
+    (void)fflush(stdout);
+}
+
+/* A manifest that is not shown yet fails only an approval. Otherwise `in_force` stays NULL. */
+static enum exit_code manifests_fetch(const struct share_call *call, bool will_approve,
                                       struct share_manifests *ret_manifests)
 {
     OWN(client_session) struct client_session *session = NULL;
     enum exit_code result;
 
-    CLIENT_TRY(share_prepare(call));
     CLIENT_TRY(share_connect(call, &call->client, &session));
     (void)session_keep_refusals(session, true);
     result = share_manifests_fetch(&call->state, session, ret_manifests);
     if (session_refusal(session) == REFUSAL_NONE) {
         return result;
     }
+    if (!will_approve && result == EXIT_DENIED) {
+        (void)puts("The manifest cannot be read yet: the coordinator shows it only once a VM names "
+                   "this key.");
+        return EXIT_DONE;
+    }
     return client_refuse_with(&call->client, "read the manifest", session_refusal_said(session),
                               "the coordinator shows it to the service only once a VM names its "
                               "key; until then, run `tccpctl perimeter show --out FILE` and "
                               "`tccp-share approve --bundle FILE`");
+}
+
+/* `host_profile = no` has no effect (manifest(5)), but reads as if the hosts were not closed. */
+static void changes_print(struct view changes)
+{
+    for (struct reader text = reader_of(changes); text.left > 0;) {
+        const uint8_t *end = memchr(text.at, '\n', text.left);
+        const struct view line = reader_view(&text, end ? (size_t)(end - text.at) + 1 : text.left);
+
+        if (!view_equal(line, view_string("    + host_profile = no\n"))) {
+            (void)fwrite(line.data, 1, line.size, stdout);
+        }
+    }
+    (void)putchar('\n');
 }
 
 static enum exit_code review(struct share_call *call, bool will_approve,
@@ -86,11 +119,14 @@ static enum exit_code review(struct share_call *call, bool will_approve,
     OWN(bytes) struct bytes changes = {0};
     const struct manifest *approved;
 
+    CLIENT_TRY(call->bundle_path ? EXIT_DONE : share_prepare(call));
+    state_print(call);
     CLIENT_TRY(call->bundle_path ? manifests_read(call, ret_manifests)
-                                 : manifests_fetch(call, ret_manifests));
+                                 : manifests_fetch(call, will_approve, ret_manifests));
+    if (!ret_manifests->in_force) {
+        return EXIT_DONE;
+    }
     approved = ret_manifests->approved;
-    (void)printf("%-10s %s\n%-10s %s\n", "directory", call->state.directory, "pinned",
-                 ret_manifests->is_pinned ? "yes" : "no");
     manifest_line_print(call->bundle_path ? "file" : "in force", ret_manifests->in_force->manifest);
     if (approved) {
         manifest_line_print("approved", approved);
@@ -99,10 +135,9 @@ static enum exit_code review(struct share_call *call, bool will_approve,
         CLIENT_TRY(
             client_check(&call->client, "compare the manifests",
                          manifest_diff(approved, ret_manifests->in_force->manifest, &changes)));
-        (void)printf("\n%s:\n%.*s\n",
-                     approved ? "Changes since the approved manifest"
-                              : "You have approved no manifest yet. This one lists",
-                     (int)changes.size, changes.data);
+        (void)printf("\n%s:\n", approved ? "Changes since the approved manifest"
+                                         : "You have approved no manifest yet. This one lists");
+        changes_print(bytes_view(&changes));
     }
     return EXIT_DONE;
 }
@@ -112,7 +147,7 @@ enum exit_code share_show_status(struct share_call *call)
     OWN(share_manifests) struct share_manifests manifests = {0};
 
     CLIENT_TRY(review(call, false, &manifests));
-    if (share_manifests_await_approval(&manifests)) {
+    if (manifests.in_force && share_manifests_await_approval(&manifests)) {
         (void)printf("To approve it, run:\n  tccp-share approve %s\n",
                      hex_digest(&manifests.in_force->manifest->digest).text);
     }
