@@ -48,8 +48,12 @@ enum exit_code share_turn_take(struct share_turn *turn, struct client_session *s
         turn->denial.code = REFUSAL_NONE;
     }
     if (outcome.denied_count > 0 && outcome.denial.code != turn->denial.code) {
-        client_alert(client, "share-withheld", "the node of %s does not get the key share: %s (%s)",
-                     vm->name, refusal_sentence(outcome.denial.code), outcome.denial.detail);
+        /* A VM that is being stopped is not meant to get it any more. */
+        if (!vm->stop_pending) {
+            client_alert(client, "share-withheld",
+                         "the node of %s does not get the key share: %s (%s)", vm->name,
+                         refusal_sentence(outcome.denial.code), outcome.denial.detail);
+        }
         turn->denial = outcome.denial;
     }
     return EXIT_DONE;
