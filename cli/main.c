@@ -72,6 +72,17 @@ static enum exit_code option_add(struct cli *cli, struct words *words,
     return EXIT_DONE;
 }
 
+/* The nearest option, --cpu-share, has nothing to do with key shares. */
+static enum exit_code share_option_refuse(const struct cli *cli, const char *word)
+{
+    if (!command_is(cli->command, "vm", "policy set") ||
+        (strcmp(word, "--share") != 0 && strcmp(word, "--no-share") != 0)) {
+        return EXIT_DONE;
+    }
+    return report_usage(cli, "unknown option %s: did you mean `tccpctl vm rekey %s %s`?", word,
+                        argument_at(cli, 0) ?: "NAME", word);
+}
+
 /* "--name", "--name=value", "-n", "-nvalue", "-abc". */
 static enum exit_code option_read(struct cli *cli, struct words *words, const char *word)
 {
@@ -84,6 +95,7 @@ static enum exit_code option_read(struct cli *cli, struct words *words, const ch
         spec = option_find(cli->command, word + 2, length);
         if (!spec) {
             CLI_TRY(client_refuse_secret(&cli->client, "an argument", word));
+            CLI_TRY(share_option_refuse(cli, word));
             spec = option_suggest(cli->command, (struct view){(const uint8_t *)word + 2, length});
             if (spec) {
                 return report_usage(cli, "unknown option --%.*s: did you mean --%s?", (int)length,

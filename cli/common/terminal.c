@@ -168,6 +168,11 @@ static void failure_print(const struct cli *cli, const struct client_event *even
     if (!hint && strcmp(event->code, "usage") == 0) {
         hint = help;
     }
+    if (strcmp(event->code, refusal_name(REFUSAL_NETWORK_UNKNOWN)) == 0 &&
+        command_is(cli->command, "vm", "launch") && !option_is_set(cli, "private")) {
+        hint = "`tccpctl network list` shows the available networks; for a private network of your "
+               "own, use --private instead";
+    }
     if (cli->format == FORMAT_JSON) {
         failure_print_json(cli, event, hint);
         return;

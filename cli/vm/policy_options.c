@@ -208,17 +208,17 @@ static const struct setter {
     enum status (*set)(struct launch_policy *policy, const char *text, struct refusal *ret_refusal);
 } setters[] = {
     {"require", "a requirement is malformed:", true, policy_require},
-    {"on-lost-lease", "on-lost-lease", false, lost_lease_set},
-    {"on-quarantine", "on-quarantine", false, quarantine_set},
-    {"after", "after", false, after_set},
-    {"spread", "spread", false, spread_set},
-    {"private", "private", false, private_network_set},
-    {"max-pause", "max-pause", false, max_pause_set},
-    {"on-unhealthy", "on-unhealthy", true, health_rule_add},
-    {"tokens", "tokens", true, health_tokens_add},
-    {"token-issuer", "token-issuer", false, token_issuer_set},
-    {"attest-every", "attest-every", false, health_period_set},
-    {"cpu-share", "cpu-share", false, health_cpu_set},
+    {"on-lost-lease", "--on-lost-lease", false, lost_lease_set},
+    {"on-quarantine", "--on-quarantine", false, quarantine_set},
+    {"after", "--after", false, after_set},
+    {"spread", "--spread", false, spread_set},
+    {"private", "--private", false, private_network_set},
+    {"max-pause", "--max-pause", false, max_pause_set},
+    {"on-unhealthy", "--on-unhealthy", true, health_rule_add},
+    {"tokens", "--tokens", true, health_tokens_add},
+    {"token-issuer", "--token-issuer", false, token_issuer_set},
+    {"attest-every", "--attest-every", false, health_period_set},
+    {"cpu-share", "--cpu-share", false, health_cpu_set},
 };
 
 /* Of the file, or of the options where that is NULL. NULL: there are no more. */

@@ -222,7 +222,14 @@ enum exit_code share_options_read(const struct spec_text *given, struct vm_launc
         request->spec.share_key_size = 0;
     }
     if (file) {
-        CLI_TRY(public_key_load(&given->cli->client, file, &key));
+        struct client_failure failure;
+        enum exit_code result =
+            public_key_load(&(struct client_context){.failure = &failure}, file, &key);
+
+        if (result != EXIT_DONE) {
+            return report(given->cli, result, "`tccp-share key` prints the service's public key",
+                          "%s", failure.text);
+        }
         vm_spec_set_share(&request->spec, public_key_spki(key));
     }
     return EXIT_DONE;
