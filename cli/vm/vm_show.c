@@ -12,8 +12,10 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/time_text.h"
+#include "lib/client/base/key_file.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/base/wire.h"
+#include "lib/client/share/share_state.h"
 #include "lib/client/vm/health_text.h"
 #include "lib/client/vm/migration_text.h"
 #include "lib/client/vm/vm_disk_text.h"
@@ -552,6 +554,34 @@ static enum exit_code actions_print(const struct cli *cli, const struct value *a
 
 /* The coordinator's own account takes the place of the advice that a list has room for; but it has
  * none for files that cannot be accepted. */
+/* It reads the public key of this machine's service, and never creates one. */
+static struct value *share_advice(const struct client_session *session, const Tccp__VmStatus *vm)
+{
+    const struct phrase id = phrase_of("%s", hex_short(protobuf_view(vm->vm)).text);
+    struct client_context silent = *session_context(session);
+    OWN(public_key) struct public_key *key = NULL;
+    struct client_failure failure;
+    struct share_state state;
+    struct digest local = {0};
+
+    silent.failure = &failure;
+    if (!vm->share_service_connected && session_trust(session) && !session_is_staff(session) &&
+        share_state_locate(&silent, &session_anchor(session)->perimeter_id, &state) == EXIT_DONE &&
+        public_key_load(&silent, share_state_path(&state, "key.pub", NULL).text, &key) ==
+            EXIT_DONE) {
+        local = public_key_id(key);
+    }
+    if (digest_is_zero(&local) ||
+        view_equal(digest_view(&local), protobuf_view(vm->share_service))) {
+        return value_format("its customer runs `tccp-share`, or `tccpctl vm share answer %s`",
+                            id.text);
+    }
+    return value_format("this machine's tccp-share has another key, %s: run the one that has the "
+                        "VM's key, or `tccpctl vm share answer %s`; if that key is lost, then run "
+                        "`tccpctl vm rekey %s --share`",
+                        hex_short(digest_view(&local)).text, id.text, id.text);
+}
+
 static void next_set(const struct client_session *session, struct value *object,
                      const Tccp__VmStatus *vm)
 {
@@ -572,9 +602,7 @@ static void next_set(const struct client_session *session, struct value *object,
         return;
     }
     if (vm_waits_for_share(vm)) {
-        value_set(object, "next",
-                  value_format("its customer runs `tccp-share`, or `tccpctl vm share answer %s`",
-                               hex_short(protobuf_view(vm->vm)).text));
+        value_set(object, "next", share_advice(session, vm));
         return;
     }
     if (*vm->run_condition) {

@@ -110,6 +110,41 @@ manifest_next() {
     [ -z "$(share_tool --help | awk 'length > 80')" ]
 }
 
+@test "status shows a key that no VM names, and vm get says that a VM names another one" {
+    local key_id vm
+
+    share_tool key >/dev/null
+    customer vm launch image --name orphan --node n1 --share --no-wait
+    eventually 60 n1 tc1 -- waits orphan
+    key_id=$(share_tool status | sed -n 's/^key  *//p')
+    customer vm get orphan | grep -F "$key_id, NOT connected"
+    [[ $(customer_json .next vm get orphan) != *"another key"* ]]
+
+    mv "$state/key" lost.key
+    run -0 share_tool status
+    [[ $output == *"$state"*"pinned     no"*"cannot be read yet"* && $output != *approve* ]]
+    run -5 share_tool approve --yes
+    key_id=$(share_tool status | sed -n 's/^key  *//p')
+    vm=$(customer_json '.vm[:16]' vm get orphan)
+    [[ $(customer_json .next vm get orphan) == *"another key, $key_id"*"vm rekey $vm --share"* ]]
+    customer vm share answer "$vm"
+    guest_runs orphan n1
+    customer vm rekey "$vm" --share --yes --grace 1s
+    customer vm get orphan | grep -F "$key_id, NOT connected"
+    customer vm stop orphan --force --yes --wait
+}
+
+@test "tccpctl's hints lead to the right option" {
+    run -64 customer vm policy set vault --share
+    [[ $output == *"tccpctl vm rekey vault --share"* ]]
+    run -1 customer vm launch image --name wrong --share-key manifest
+    [[ $output == *"tccp-share key"* && $output != *"user new"* ]]
+    run -64 customer vm launch image --name wrong --private Acme
+    [[ $output == *"--private takes"* ]]
+    run -4 customer vm launch image --name wrong --share --network acme
+    [[ $output == *"use --private instead"* ]]
+}
+
 @test "it answers without the customer's key, listens on no port, logs the release, and ends on SIGTERM" {
     local environment pid entry
 
@@ -223,9 +258,13 @@ manifest_next() {
     run customer vm share answer pinned --timeout 20s
     [[ $status != 0 && $output == *"tccp-share approve"* ]]
     [ "$(entries pinned '.event + " " + .reason')" = "denied manifest-not-approved" ]
+    run -0 customer vm stop pinned --yes --wait
+    [[ $output != *"does not get the key share"* ]]
+    run ! customer vm start pinned --wait --timeout 5s
+    [[ ${lines[-1]} == "hint: "*"tccp-share approve"* ]]
 
     run -0 share_tool status
-    [[ $output == *"+ node n1"* ]]
+    [[ $output == *"+ node n1"* && $output != *host_profile* ]]
     digest=${lines[-1]##* }
     run -64 share_tool approve </dev/null
     run -3 share_tool approve "$(printf %064d 1)"
