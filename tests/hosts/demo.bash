@@ -32,13 +32,14 @@ demo_type()
 # The customer waits in one terminal, while the operator admits the key in another. Nobody types a passphrase.
 demo_join()
 {
-    local commands joining
+    local commands joining said
 
     commands=$(demo_commands 'The closed hosts keep running') || return
     demo_shell <<<"$commands --no-passphrase" >"$demo_files/join.log" 2>&1 3>&- &
     joining=$!
     wait_until 120 grep 'tccpctl user add' "$demo_files/join.log" || { cat "$demo_files/join.log" && return 1; }
-    demo_type 'That waits until the operator' || return
+    said=$(demo_type 'That waits until the operator' 2>&1) || { echo "$said" && return 1; }
+    [[ $said == *'is admitted'*'has been made already'* ]] || { echo "$said" && return 1; }
     wait "$joining" || { cat "$demo_files/join.log" && return 1; }
     refute grep 'cannot upload' "$demo_files/join.log"
 }
