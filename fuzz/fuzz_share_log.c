@@ -8,9 +8,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *line = strndup(size > 0 ? (const char *)data : "", size);
+    char *line = calloc(size + 1, 1);
     const char *fields[SHARE_LOG_FIELD_COUNT];
 
+    if (line && size > 0) {
+        memcpy(line, data, size);
+    }
     if (line && share_log_parse(line, fields)) {
         for (unsigned i = 0; i < SHARE_LOG_FIELD_COUNT; i++) {
             for (const char *at = fields[i]; *at; at++) {

@@ -43,8 +43,8 @@ enum status launch_request_parse(struct view bytes, struct launch_request *ret_r
     if (!protocol_text_good(message->image_location, REQUEST_LOCATION_LENGTH_MAX)) {
         return refuse(refusal, REFUSAL_MALFORMED, "launch request: image_location");
     }
-    strcpy(request.name, message->name);
-    strcpy(request.image_location, message->image_location);
+    memcpy(request.name, message->name, strlen(message->name) + 1);
+    memcpy(request.image_location, message->image_location, strlen(message->image_location) + 1);
     TRY(image_manifest_parse(protobuf_view(message->image_manifest), &request.manifest, refusal));
     TRY(bytes_copy(protobuf_view(message->image_manifest), &request.manifest_bytes));
     TRY(bytes_copy(protobuf_view(message->image_signature), &request.manifest_signature));

@@ -92,7 +92,7 @@ static enum status check_expiry(const struct ticket *ticket,
     }
     if (ticket->expiry_s - context->now_s > TICKET_VALIDITY_MAX_S) {
         return refuse(refusal, REFUSAL_TICKET, "valid for more than %" PRIu64 " days",
-                      TICKET_VALIDITY_MAX_S / (24 * 3600));
+                      TICKET_VALIDITY_MAX_S / 86400);
     }
     return STATUS_OK;
 }

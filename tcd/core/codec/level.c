@@ -551,7 +551,7 @@ static uint32_t content_level(const ProtobufCMessage *message,
             memcpy(&value, items + i * size, sizeof value);
             item_level = level_of(field->descriptor, value);
         } else {
-            memcpy(&item, items + i * size, sizeof item);
+            memcpy(&item, items + i * size, sizeof(const ProtobufCMessage *));
             item_level = message_level(item);
         }
         if (item_level == 0) {
