@@ -88,6 +88,22 @@ tolerates_a_failure() {
     process_end share
 }
 
+@test "two VMs with a share on different nodes reach each other in a private network" {
+    closed_share_start
+    cat user-data - >pinging <<'END'
+until ping -c 1 -W 5 db.acme.internal; do sleep 5; done
+echo reached >/dev/console
+END
+    closed_share_launch db --node n1 --network lan --private acme --user-data user-data
+    closed_share_launch app --node n2 --network lan --private acme --user-data pinging
+    closed_eventually closed_guest_shows app '^reached'
+    for name in db app; do
+        vm_stop $name
+        carol vm delete $name --yes --wait --timeout 5m
+    done
+    process_end share
+}
+
 @test "the endorsement is renewed through the relay" {
     closed_guide 'Renew the endorsement'
     closed_works tc1 tc2 tc3 n1 n2
