@@ -113,11 +113,13 @@ tls_retry() {
     [[ $(tls_retry tc1 7440) == *0033000211ec* ]]
 }
 
-@test "a real boot leaves the record of guests empty, so the node is available for dedicated VMs" {
-    node_is_available() {
-        tccpctl node list -o json | jq -e 'any(.dedication == "available")'
-    }
-    closed_eventually node_is_available
+@test "after a real boot, the node's record shows only its one customer, who gets a dedicated VM there" {
+    [ "$(tccpctl node list -o json | jq -r '.[] | select(.name == "n1") | .dedication')" = needs-reboot ]
+    tccpctl quota set carol --dedicated 1
+    closed_launch alone --dedicated --ephemeral
+    carol vm proof get alone -o json | jq -e .dedicated
+    vm_stop alone
+    carol vm delete alone --yes
 }
 
 @test "a VM with a NIC and a vTPM runs there, and its proof says that it has the host profile" {
