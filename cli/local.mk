@@ -255,17 +255,24 @@ cli_libec2_a_SOURCES = \
 	%D%/ec2/wire/listing.c %D%/ec2/wire/listing.h \
 	%D%/ec2/wire/signature.c %D%/ec2/wire/signature.h \
 	%D%/ec2/wire/xml.c %D%/ec2/wire/xml.h \
+	%D%/ec2/model/history.c %D%/ec2/model/history.h \
 	%D%/ec2/model/instance_types.c %D%/ec2/model/instance_types.h \
 	%D%/ec2/model/labels.c %D%/ec2/model/labels.h \
 	%D%/ec2/model/plan.c %D%/ec2/model/plan.h \
 	%D%/ec2/model/records.c %D%/ec2/model/records.h \
 	%D%/ec2/model/rules.c %D%/ec2/model/rules.h \
+	%D%/ec2/model/sealed_records.c %D%/ec2/model/sealed_records.h \
+	%D%/ec2/model/team.c %D%/ec2/model/team.h \
+	%D%/ec2/service/account.c %D%/ec2/service/account.h \
 	%D%/ec2/service/adopt.c %D%/ec2/service/adopt.h \
 	%D%/ec2/service/cloud.c %D%/ec2/service/cloud.h \
+	%D%/ec2/service/firewalls.c %D%/ec2/service/firewalls.h \
 	%D%/ec2/service/images.c %D%/ec2/service/images.h \
 	%D%/ec2/service/keeper.c %D%/ec2/service/keeper.h \
+	%D%/ec2/service/owners.c %D%/ec2/service/owners.h \
 	%D%/ec2/service/steps.c %D%/ec2/service/steps.h \
 	%D%/ec2/service/store.c %D%/ec2/service/store.h \
+	%D%/ec2/service/team_keys.c %D%/ec2/service/team_keys.h \
 	%D%/ec2/actions/actions.c %D%/ec2/actions/actions.h \
 	%D%/ec2/actions/call.c %D%/ec2/actions/call.h \
 	%D%/ec2/actions/catalog.c %D%/ec2/actions/catalog.h \
@@ -282,6 +289,7 @@ cli_libec2_a_SOURCES = \
 if HAVE_MICROHTTPD
 bin_PROGRAMS += cli/tccp-ec2
 endif
-cli_tccp_ec2_SOURCES = %D%/ec2/main.c %D%/ec2/options.c %D%/ec2/options.h %D%/ec2/server.c %D%/ec2/server.h
+cli_tccp_ec2_SOURCES = %D%/ec2/main.c %D%/ec2/options.c %D%/ec2/options.h %D%/ec2/server.c %D%/ec2/server.h \
+	%D%/ec2/commands.c %D%/ec2/commands.h
 cli_tccp_ec2_CFLAGS = $(AM_CFLAGS) $(MICROHTTPD_CFLAGS)
 cli_tccp_ec2_LDADD = $(VERSION_STAMP) $(LINK_EC2) $(MICROHTTPD_LIBS)

@@ -58,6 +58,7 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_perimeter.c \
 	%D%/admin/strict_check.c %D%/admin/strict_check.h \
 	%D%/admin/admin_quotas.c \
+	%D%/admin/admin_team_documents.c \
 	%D%/admin/launch_version.c %D%/admin/launch_version.h \
 	%D%/admin/admin_slices.c %D%/admin/admin_slices.h \
 	%D%/admin/admin_reads.c \

@@ -15,7 +15,7 @@ first_tests=(closed_node tpm clock test_replica quickstart host_profile faults m
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
     closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade history_upgrade
-    share_upgrade)
+    share_upgrade ec2_upgrade)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #

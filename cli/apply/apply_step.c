@@ -169,7 +169,7 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
         return client_vm_resize(session, &target, wanted->machine.vcpu_count,
                                 wanted->machine.memory_size, &result);
     case APPLY_ALLOW:
-        return client_vm_allow(session, &target, &wanted->firewall, &result);
+        return client_vm_allow(session, &target, &wanted->firewall, NULL, &result);
     case APPLY_LABEL:
         return owned_labels_set(session, &survey->vm, &survey->file->labels);
     case APPLY_SCHEDULE:
@@ -177,7 +177,8 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
     case APPLY_ADD_DISK:
         return client_disk_add(session, &target, disk->name, disk->wanted_size, &attachment);
     case APPLY_ATTACH_DISK:
-        return client_disk_attach(session, &target, hex_digest(&disk->id).text, false, &attachment);
+        return client_disk_attach(session, &target, hex_digest(&disk->id).text,
+                                  (struct attach_options){0}, &attachment);
     case APPLY_GROW_DISK:
         return client_disk_resize(session, &target, disk->name, disk->wanted_size, &result);
     case APPLY_FIRST_BOOT:

@@ -69,8 +69,10 @@ enum exit_code vm_disk_attach(struct cli *cli)
     const struct vm_target target = vm_target_of(cli);
 
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(client_disk_attach(session, &target, argument_at(cli, 1),
-                               option_is_set(cli, "accept-rollback"), &attachment));
+    CLI_TRY(client_disk_attach(
+        session, &target, argument_at(cli, 1),
+        (struct attach_options){.accepts_rollback = option_is_set(cli, "accept-rollback")},
+        &attachment));
     attach_result_warn(&cli->client, &target, &attachment);
     return attachment.change.response ? attachment_show(cli, &attachment)
                                       : unchanged_show(cli, "%s has the disk %s",

@@ -1,13 +1,13 @@
 /* tccp-ec2: a subset of the EC2 API on the customer's machine (docs/guide/ec2.md). */
-#include "cli/ec2/options.h"
+#include "cli/ec2/commands.h"
 #include "cli/ec2/server.h"
-#include "cli/ec2/service/adopt.h"
+#include "cli/ec2/service/account.h"
 #include "cli/ec2/service/images.h"
+#include "cli/ec2/service/team_keys.h"
 
 #include "lib/client/base/files.h"
 #include "lib/daemon/daemon.h"
 
-#include <ctype.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <stdio.h>
@@ -33,36 +33,42 @@ static enum exit_code images_check(const struct ec2_site *site)
     return EXIT_DONE;
 }
 
-static void credentials_draw(Tccp__Ec2Records *records)
+static enum exit_code store_open(struct ec2_site *site, const struct ec2_options *options)
 {
-    const struct digest secret = ec2_id_seed();
-    struct ec2_id access_key = ec2_id_make("TCP", ec2_id_seed());
+    const struct ec2_store_config config = {
+        .path = options->state_path,
+        .perimeter_id = site->perimeter_id,
+        .founder = site->founder,
+        .own_key = private_key_spki(site->settings.unlocked_key),
+        .may_only_read = options->command != EC2_COMMAND_SERVE,
+        .renews_credentials = options->renews_credentials,
+    };
+    OWN(ec2_team_keys) struct ec2_team_keys keys = {0};
 
-    for (char *at = access_key.text; *at; at++) {
-        *at = (char)toupper(*at);
-    }
-    ec2_string_set(&records->access_key, access_key.text);
-    ec2_string_set(&records->secret_key, hex_digest(&secret).text);
+    CLI_TRY(ec2_team_keys_load(site, &site->cli.client, &keys));
+    return ec2_store_open(&site->cli.client, &config, &site->store);
 }
 
-/* The credentials outlast a restart, so that a client's retry still works. */
-static enum exit_code state_prepare(const struct ec2_site *site, const struct ec2_options *options)
+static bool is_new(const struct ec2_site *site)
+{
+    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(site->store);
+
+    return snapshot->records->n_records == 0;
+}
+
+/* Only the first start needs the coordinator. The file has to hold the credentials in any case. */
+static enum exit_code state_prepare(const struct ec2_site *site)
 {
     struct ec2_error error = {.code = ""};
     OWN(ec2_cloud) struct ec2_cloud cloud = {.site = site, .error = &error};
-    OWN(ec2_change) struct ec2_change change = ec2_change_begin(site->store);
-    const bool is_new = !*change.records->secret_key;
+    OWN(ec2_change) struct ec2_change change = {0};
 
-    if (!is_new && !options->renews_credentials) {
-        return EXIT_DONE;
+    if (is_new(site) && ec2_account_refresh(&cloud) != STATUS_OK) {
+        return ec2_error_report(site, &error);
     }
-    credentials_draw(change.records);
-    if ((is_new && ec2_records_begin(&cloud, options->adopts, change.records) != STATUS_OK) ||
-        ec2_change_commit(&change, &error) != STATUS_OK) {
-        return report(&site->cli, ec2_error_is_transient(&error) ? EXIT_NOT_READY : EXIT_FAILED, "",
-                      "%s: %s", options->state_path, error.message);
-    }
-    return EXIT_DONE;
+    change = ec2_change_begin(site->store);
+    return ec2_change_save(&change, &error) == STATUS_OK ? EXIT_DONE
+                                                         : ec2_error_report(site, &error);
 }
 
 /* A slip such as `--env .env` must not replace somebody's own file. */
@@ -112,12 +118,11 @@ static enum exit_code serve(struct ec2_site *site, const struct ec2_options *opt
     sigset_t signals;
     int socket, signal_number;
 
-    daemon_log_start(options->is_verbose ? LOG_INFO : LOG_WARNING);
     CLI_TRY(images_check(site));
     CLI_TRY(env_check(client, options->env_path));
-    CLI_TRY(ec2_store_open(client, options->state_path, &options->perimeter_id, &site->store));
+    CLI_TRY(store_open(site, options));
     CLI_TRY(ec2_server_listen(client, options->listen, &socket, &address));
-    CLI_TRY(state_prepare(site, options));
+    CLI_TRY(state_prepare(site));
     address_format(&address, host_and_port);
     url = phrase_of("http://%s", host_and_port);
     CLI_TRY(env_write(site, options->env_path, url.text, address.host));
@@ -134,6 +139,20 @@ static enum exit_code serve(struct ec2_site *site, const struct ec2_options *opt
     notify_ready();
     (void)sigwait(&signals, &signal_number);
     return EXIT_DONE;
+}
+
+static enum exit_code run(struct ec2_site *site, const struct ec2_options *options)
+{
+    enum exit_code result;
+
+    daemon_log_start(options->is_verbose ? LOG_INFO : LOG_WARNING);
+    if (options->command == EC2_COMMAND_SERVE) {
+        return serve(site, options);
+    }
+    CLI_TRY(store_open(site, options));
+    result = ec2_command_run(site, options);
+    (void)fflush(stdout);
+    return result;
 }
 
 static void on_event(UNUSED void *argument, const struct client_event *event)
@@ -159,7 +178,7 @@ int main(int argc, char **argv)
     (void)mallopt(M_ARENA_MAX, 1);
     user_state_locate(&site.cli.client);
     result = ec2_options_read(argc, argv, &site, &options);
-    result = result ?: serve(&site, &options);
+    result = result ?: run(&site, &options);
     if (result != EXIT_DONE) {
         (void)fprintf(stderr, "tccp-ec2: %s\n", failure.text);
     }

@@ -3,6 +3,7 @@
 #include "cli/common/vm_command.h"
 
 #include "lib/client/base/files.h"
+#include "lib/client/base/key_file.h"
 #include "lib/settings/user_key.h"
 
 #include "config.h"
@@ -21,6 +22,9 @@ enum {
     OPTION_REGION,
     OPTION_GRACE,
     OPTION_STATE,
+    OPTION_ACCOUNT,
+    OPTION_TEAM,
+    OPTION_YES,
     OPTION_ADOPT,
     OPTION_NEW_CREDENTIALS,
     OPTION_VERBOSE,
@@ -49,8 +53,13 @@ static const struct argp_option option_table[] = {
      GROUP_ENDPOINT},
     {"state", OPTION_STATE, "FILE", 0, "the state file (default: in ~/.local/state/tccp/ec2)",
      GROUP_ENDPOINT},
-    {"adopt", OPTION_ADOPT, NULL, 0, "if the state file is lost, rebuild it from the VMs",
+    {"adopt", OPTION_ADOPT, NULL, 0, "if the records are lost, rebuild them from the VMs",
      GROUP_ENDPOINT},
+    {"account", OPTION_ACCOUNT, "KEY", 0,
+     "use the account that this public key file or key id has founded (default: your own)",
+     GROUP_ENDPOINT},
+    {"team", OPTION_TEAM, "DIR", 0, "trust the keys NAME.pub in this directory", GROUP_ENDPOINT},
+    {"yes", OPTION_YES, NULL, 0, "confirm without a question", GROUP_ENDPOINT},
     {"new-credentials", OPTION_NEW_CREDENTIALS, NULL, 0, "replace the access key and its secret",
      GROUP_ENDPOINT},
     {"verbose", OPTION_VERBOSE, NULL, 0, "also log each request that fails", GROUP_ENDPOINT},
@@ -68,11 +77,34 @@ static const struct argp_option option_table[] = {
 struct ec2_arguments {
     const char *values[OPTION_END - OPTION_IMAGES];
     struct user_settings *settings;
+    struct ec2_options *options;
 };
 
 static const char *given(const struct ec2_arguments *arguments, int key)
 {
     return arguments->values[key - OPTION_IMAGES];
+}
+
+static void command_read(struct argp_state *state, struct ec2_options *options)
+{
+    char **words = state->argv + state->next;
+    const size_t count = (size_t)(state->argc - state->next);
+    const bool is_team = strcmp(words[0], "team") == 0;
+
+    if (count == 1 && strcmp(words[0], "confirm") == 0) {
+        options->command = EC2_COMMAND_CONFIRM;
+    } else if (is_team && (count == 1 || (count == 2 && strcmp(words[1], "list") == 0))) {
+        options->command = EC2_COMMAND_LIST;
+    } else if (is_team && count > 2 && count - 2 <= EC2_MEMBER_COUNT_MAX &&
+               (strcmp(words[1], "add") == 0 || strcmp(words[1], "remove") == 0)) {
+        options->command = strcmp(words[1], "add") == 0 ? EC2_COMMAND_ADD : EC2_COMMAND_REMOVE;
+        options->keys = words + 2;
+        options->key_count = count - 2;
+    } else {
+        argp_error(
+            state,
+            "the commands are `team list`, `team add KEY...`, `team remove KEY...` and `confirm`");
+    }
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): argp dictates the signature. */
@@ -81,7 +113,11 @@ static error_t on_argument(int key, char *value, struct argp_state *state)
     struct ec2_arguments *arguments = state->input;
     struct user_settings *settings = arguments->settings;
 
-    if (key == ARGP_KEY_END &&
+    if (key == ARGP_KEY_ARGS) {
+        command_read(state, arguments->options);
+        return 0;
+    }
+    if (key == ARGP_KEY_END && arguments->options->command == EC2_COMMAND_SERVE &&
         (!given(arguments, OPTION_IMAGES) || !given(arguments, OPTION_ENV))) {
         argp_error(state, "--images and --env are needed");
     }
@@ -112,6 +148,9 @@ static enum exit_code endpoint_read(const struct ec2_arguments *arguments, struc
         return report_usage(&site->cli, "--region takes a name such as " REGION_DEFAULT);
     }
     site->region = region;
+    site->team_directory = given(arguments, OPTION_TEAM);
+    site->may_adopt = given(arguments, OPTION_ADOPT) != NULL;
+    site->cli.assume_yes = given(arguments, OPTION_YES) != NULL;
     site->grace_ms = grace_s * 1000;
     site->image_directory = given(arguments, OPTION_IMAGES);
     site->default_network = given(arguments, OPTION_NETWORK);
@@ -120,8 +159,7 @@ static enum exit_code endpoint_read(const struct ec2_arguments *arguments, struc
                : EXIT_DONE;
 }
 
-static enum exit_code identity_read(const struct ec2_arguments *arguments, struct ec2_site *site,
-                                    struct digest *ret_perimeter_id)
+static enum exit_code identity_read(const struct ec2_arguments *arguments, struct ec2_site *site)
 {
     struct user_settings *settings = &site->settings;
     struct address_list addresses;
@@ -131,7 +169,7 @@ static enum exit_code identity_read(const struct ec2_arguments *arguments, struc
     settings->passphrase_file = given(arguments, OPTION_PASSPHRASE_FILE);
     CLI_TRY(user_context_read(settings->client, given(arguments, OPTION_CONTEXT), &settings->file));
     site->cli.context = settings->file;
-    CLI_TRY(user_perimeter_id(settings, ret_perimeter_id));
+    CLI_TRY(user_perimeter_id(settings, &site->perimeter_id));
     CLI_TRY(user_addresses(settings, &addresses));
     if (!address_list_needs_identity(&addresses) || !user_identity(settings)) {
         return report(
@@ -141,14 +179,28 @@ static enum exit_code identity_read(const struct ec2_arguments *arguments, struc
     return user_key_load(settings, user_identity(settings), &settings->unlocked_key);
 }
 
-/* Each customer of each perimeter has a file of their own. */
+static enum exit_code account_read(const char *word, struct ec2_site *site)
+{
+    OWN(public_key) struct public_key *key = NULL;
+
+    site->key_id = sha256(private_key_spki(site->settings.unlocked_key));
+    site->founder = site->key_id;
+    if (word && hex_decode(word, site->founder.bytes, SHA256_SIZE) != STATUS_OK) {
+        CLI_TRY(public_key_load(&site->cli.client, word, &key));
+        site->founder = public_key_id(key);
+    }
+    return EXIT_DONE;
+}
+
+/* Each customer of each perimeter has a file for each account. */
 static enum exit_code state_path_find(const struct ec2_site *site, const char *named,
                                       struct ec2_options *options)
 {
-    const struct digest key_id = sha256(private_key_spki(site->settings.unlocked_key));
+    const bool is_own = digest_equal(&site->founder, &site->key_id);
     const struct phrase name =
-        phrase_of("ec2/%s-%s", hex_short(digest_view(&options->perimeter_id)).text,
-                  hex_short(digest_view(&key_id)).text);
+        phrase_of("ec2/%s-%s%s%s", hex_short(digest_view(&site->perimeter_id)).text,
+                  hex_short(digest_view(&site->key_id)).text, is_own ? "" : "-",
+                  is_own ? "" : hex_short(digest_view(&site->founder)).text);
 
     if (named) {
         return path_extend(&site->cli.client, named, "", options->state_path);
@@ -161,27 +213,27 @@ static enum exit_code state_path_find(const struct ec2_site *site, const char *n
 enum exit_code ec2_options_read(int argc, char **argv, struct ec2_site *site,
                                 struct ec2_options *ret_options)
 {
-    struct ec2_arguments arguments = {.settings = &site->settings};
+    struct ec2_arguments arguments = {.settings = &site->settings, .options = ret_options};
     const struct argp argp = {
         .options = option_table,
         .parser = on_argument,
-        .args_doc = "--images DIR --env FILE",
+        .args_doc = "--images DIR --env FILE\nteam list\nteam add|remove KEY...\nconfirm",
         .doc =
             "Serves a subset of the EC2 API on this machine, so that awscli, Terraform and Ansible "
-            "can run your VMs in a TCCP perimeter.",
+            "can run your VMs in a TCCP perimeter.\v`team` shows or changes who shares the "
+            "account. `confirm` reviews its records after a recovery of the coordinator.",
     };
 
     arguments_refuse_secrets(argc, argv);
+    *ret_options = (struct ec2_options){.command = EC2_COMMAND_SERVE};
     (void)argp_parse(&argp, argc, argv, 0, NULL, &arguments);
-    *ret_options = (struct ec2_options){
-        .env_path = given(&arguments, OPTION_ENV),
-        .listen = given(&arguments, OPTION_LISTEN) ?: LISTEN_DEFAULT,
-        .adopts = given(&arguments, OPTION_ADOPT),
-        .renews_credentials = given(&arguments, OPTION_NEW_CREDENTIALS),
-        .is_verbose = given(&arguments, OPTION_VERBOSE),
-    };
+    ret_options->env_path = given(&arguments, OPTION_ENV);
+    ret_options->listen = given(&arguments, OPTION_LISTEN) ?: LISTEN_DEFAULT;
+    ret_options->renews_credentials = given(&arguments, OPTION_NEW_CREDENTIALS) != NULL;
+    ret_options->is_verbose = given(&arguments, OPTION_VERBOSE) != NULL;
     site->settings.client = &site->cli.client;
     CLI_TRY(endpoint_read(&arguments, site));
-    CLI_TRY(identity_read(&arguments, site, &ret_options->perimeter_id));
+    CLI_TRY(identity_read(&arguments, site));
+    CLI_TRY(account_read(given(&arguments, OPTION_ACCOUNT), site));
     return state_path_find(site, given(&arguments, OPTION_STATE), ret_options);
 }

@@ -4,11 +4,21 @@
 
 #include "cli/ec2/service/site.h"
 
+enum ec2_command {
+    EC2_COMMAND_SERVE,
+    EC2_COMMAND_LIST,
+    EC2_COMMAND_ADD,
+    EC2_COMMAND_REMOVE,
+    EC2_COMMAND_CONFIRM,
+};
+
 struct ec2_options {
+    enum ec2_command command;
+    size_t key_count;
+    char **keys; /* the arguments of `team add` and `team remove` */
     const char *env_path, *listen;
     char state_path[PATH_MAX];
-    struct digest perimeter_id;
-    bool adopts, renews_credentials, is_verbose;
+    bool renews_credentials, is_verbose;
 };
 
 /* Fills in all of the site but its store, and unlocks the user's key. A wrong command line ends the

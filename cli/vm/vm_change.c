@@ -312,7 +312,7 @@ enum exit_code vm_allow(struct cli *cli)
 
     CLI_TRY(firewall_read(cli, cli->arguments + 1, cli->argument_count - 1, &firewall));
     CLI_TRY(cli_session_open(cli, false, &session));
-    CLI_TRY(client_vm_allow(session, &target, &firewall, &result));
+    CLI_TRY(client_vm_allow(session, &target, &firewall, NULL, &result));
     CLI_TRY(done_show(cli, result.response->done));
     note(cli, "%s now allows: %s%s", argument_at(cli, 0), firewall_show(&firewall).text,
          firewall_opens_tcp(&firewall, SSH_PORT) ? "" : "; this does not include ssh");

@@ -86,6 +86,8 @@ enum admin_when {
     X(OWNERS_SET, CUSTOMER, CONFIRMED, admin_owners_set)                                           \
     X(KEY_REPLACE, CUSTOMER, CONFIRMED, admin_key_replace)                                         \
     X(VM_LABELS_SET, CUSTOMER, AT_ONCE, admin_vm_labels_set)                                       \
+    X(TEAM_DOCUMENT_GET, CUSTOMER, CONFIRMED, admin_team_document_get)                             \
+    X(TEAM_DOCUMENT_SET, CUSTOMER, AT_ONCE, admin_team_document_set)                               \
     X(VM_REKEY, CUSTOMER, AT_ONCE, admin_vm_rekey)                                                 \
     X(VM_RESIZE, CUSTOMER, AT_ONCE, admin_vm_resize)                                               \
     X(VM_DISK_RESIZE, CUSTOMER, AT_ONCE, admin_vm_disk_resize)                                     \

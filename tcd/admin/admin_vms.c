@@ -1,6 +1,7 @@
 /* Requests about one VM that exists. */
 #include "tcd/admin/admin_vms.h"
 
+#include "lib/base/message.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/crypto/entropy.h"
@@ -236,6 +237,16 @@ void admin_vm_allow(struct admin_call *call)
     }
     if (firewall_parse(request->allow, &firewall, &refusal) != STATUS_OK) {
         admin_refuse(call, &refusal);
+        return;
+    }
+    if (request->team.len > 0 &&
+        !admin_has_level(call, LEVEL_TEAM_DOCUMENTS, "shared EC2 records")) {
+        return;
+    }
+    if (request->team.len > 0 &&
+        (!message_digest(request->team, &command.vm.team) ||
+         !message_digest(request->team_version, &command.vm.team_version))) {
+        admin_refuse_with(call, REFUSAL_MALFORMED, "the version of a team's document");
         return;
     }
     command.vm.allow = firewall_show(&firewall);

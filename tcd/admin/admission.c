@@ -21,7 +21,7 @@ static bool is_essential(Tccp__AdminRequest__KindCase kind)
         KIND(ROTATION_BEGIN),     KIND(ROTATION_PREPARE),  KIND(ROTATION_SHARE),
         KIND(HANDOVER_GIVE),      KIND(STEP_DOWN),         KIND(LEVEL_HOLD),
         KIND(BACKUP_FETCHED),     KIND(VM_DELETE),         KIND(DISK_REMOVE),
-        KIND(VM_SNAPSHOT_DELETE), KIND(DISK_COPY_DISCARD),
+        KIND(VM_SNAPSHOT_DELETE), KIND(DISK_COPY_DISCARD), KIND(TEAM_DOCUMENT_SET),
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {

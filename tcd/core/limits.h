@@ -39,6 +39,8 @@ enum {
     /* Last words, likewise; what does not fit is not kept. */
     LAST_WORDS_TOTAL_SIZE_MAX = 32 * 1024 * 1024,
     LAST_WORDS_OF_CUSTOMER_SIZE_MAX = 2 * 1024 * 1024,
+    /* Beyond this total, a team's document can grow only to the ordinary size of a request. */
+    TEAM_DOCUMENTS_SIZE_MAX = 64 * 1024 * 1024,
 
     /* fields; strings without their NUL */
     CORE_NAME_LENGTH_MAX = 63,
@@ -60,6 +62,8 @@ enum {
     CORE_RESCUE_BOOT_SIZE_MAX = 5224,
     CORE_LAST_WORDS_SIZE_MAX = 4200,
     CORE_LABELS_SIZE_MAX = 3584,
+    CORE_TEAM_MEMBER_COUNT_MAX = 16,
+    CORE_TEAM_DOCUMENT_SIZE_MAX = 968 * 1024,
     CORE_BACKUP_COUNT_MAX = 512, /* of one VM, kept or expired */
     CORE_DEED_SIZE_MAX = 1024,
     CORE_KEY_BOX_SIZE = 60,

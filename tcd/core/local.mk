@@ -61,6 +61,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/vm/pending.c %D%/vm/pending.h \
 	%D%/vm/placement.c %D%/vm/placement.h \
 	%D%/tenant/quotas.c %D%/tenant/quotas.h \
+	%D%/tenant/team_documents.c %D%/tenant/team_documents.h \
 	%D%/records.h \
 	%D%/codec/records_pack.c %D%/codec/records_pack.h \
 	%D%/codec/records_restore.c \

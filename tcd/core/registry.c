@@ -36,6 +36,7 @@
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/tenant/sessions.h"
+#include "tcd/core/tenant/team_documents.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/forgotten_runs.h"
@@ -169,6 +170,7 @@ struct registry *registry_new(void)
     TABLE_INIT(&registry->networks_by_number, struct network, number);
     TABLE_INIT(&registry->cpus, struct cpu_record, id);
     TABLE_INIT(&registry->quotas, struct quota, customer);
+    TABLE_INIT(&registry->team_documents, struct team_document, founder);
     TABLE_INIT(&registry->cards_by_mac, struct vm_card, mac);
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP4], struct vm_card, addresses[FAMILY_IP4]);
     TABLE_INIT(&registry->cards_by_address[FAMILY_IP6], struct vm_card, addresses[FAMILY_IP6]);
@@ -239,6 +241,7 @@ void registry_free(struct registry *registry)
     table_free_with(&registry->networks, free);
     table_free_with(&registry->cpus, free);
     table_free_with(&registry->quotas, free);
+    table_free_with(&registry->team_documents, team_document_free);
     table_free_with(&registry->accounts, free);
     table_free_with(&registry->vm_names, free);
     vm_groups_free(registry);
@@ -348,6 +351,7 @@ static enum refusal_code (*const appliers[COMMAND_KIND_COUNT])(struct registry *
     [COMMAND_VM_CPU_REPORTED] = vm_cpu_report,
     [COMMAND_VM_ALLOWED] = guest_allow,
     [COMMAND_VM_LABELED] = labels_change,
+    [COMMAND_TEAM_DOCUMENT_SET] = team_document_set,
     [COMMAND_VM_BACKUP_SCHEDULED] = vm_backups_schedule,
     [COMMAND_VM_BACKUP_REQUESTED] = vm_backups_request,
     [COMMAND_VM_BACKUPS_REVIEWED] = vm_backups_review,

@@ -39,6 +39,8 @@ struct registry {
     uint64_t reference_bytes; /* their sizes, of incomplete ones too */
     struct table networks, networks_by_number;
     struct table quotas;
+    struct table team_documents;  /* by founder */
+    uint64_t team_documents_size; /* of their contents */
     struct table second_disks;
     struct table cpus; /* struct cpu_record */
 

@@ -54,6 +54,7 @@ static const struct {
     [COMMAND_VM_REBOOTED] = {"rebooted", NORMAL},
     [COMMAND_VM_ALLOWED] = {"firewall changed", NORMAL},
     [COMMAND_VM_LABELED] = {"labels changed", NORMAL},
+    [COMMAND_TEAM_DOCUMENT_SET] = {NULL, ROUTINE},
     [COMMAND_POLICY_CHANGED] = {"policy changed", NORMAL},
     [COMMAND_OWNERS_CHANGED] = {"owners changed", NORMAL},
     [COMMAND_KEY_REPLACED] = {"has a new key", NORMAL},

@@ -327,6 +327,7 @@ static void follow(struct world *world, const struct command *command,
         break;
     case COMMAND_OWNERS_CHANGED:
     case COMMAND_KEY_REPLACED:
+    case COMMAND_TEAM_DOCUMENT_SET:
     case COMMAND_NETWORK_ADDED:
     case COMMAND_NETWORK_REMOVED:
     case COMMAND_QUOTA_SET:

@@ -10,6 +10,7 @@
 #include "cli/ec2/actions/run_instances.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/actions/volumes.h"
+#include "cli/ec2/model/labels.h"
 
 #include "lib/transport/timer.h"
 
@@ -64,6 +65,11 @@ static const struct ec2_action {
     {"TerminateInstances", ec2_terminate_instances},
 };
 
+/* These need neither records nor the coordinator. */
+#define CONSTANT_ACTIONS                                                                           \
+    "DescribeAddresses DescribeAvailabilityZones DescribeInstanceTypes DescribeRegions "           \
+    "DescribeVpcAttribute DescribeVpcs GetCallerIdentity"
+
 static enum status action_find(const char *name, struct ec2_error *error,
                                const struct ec2_action **ret_action)
 {
@@ -77,6 +83,50 @@ static enum status action_find(const char *name, struct ec2_error *error,
                     strcmp(name, "CreateKeyPair") == 0
                         ? " Create the key with ssh-keygen, and use ImportKeyPair."
                         : "");
+}
+
+/* A client that is told that an instance does not exist launches another. So if the request names a
+ * VM that belongs to another account, it gets another error. */
+static void absence_explain(struct ec2_call *call, struct view body)
+{
+    const struct ec2_error absence = TAKE(*call->error);
+    const Tccp__VmsReply *reply;
+
+    if (ec2_cloud_list_vms(&call->cloud, NULL) != STATUS_OK) {
+        return;
+    }
+    reply = call->cloud.vms->vms;
+    for (size_t i = 0; i < reply->n_vms; i++) {
+        const Tccp__VmStatus *vm = reply->vms[i];
+
+        if (ec2_kind_of_id(vm->name) && !vm_is_in(vm, WIRE_VM_DELETED) &&
+            memmem(body.data, body.size, vm->name, strlen(vm->name)) &&
+            !ec2_record_find(call->snapshot->records, EC2_INSTANCE, vm->name) &&
+            ec2_labels_are_present(vm)) {
+            ec2_error_set(call->error, "UnauthorizedOperation",
+                          "%s belongs to another account than this endpoint's. Its first owner is "
+                          "%s. Ask to be added with `tccp-ec2 team add`, and start your endpoint "
+                          "with --account and --team.",
+                          vm->name, listed_owner_text(vm_listed_owner(vm)).text);
+            return;
+        }
+    }
+    *call->error = absence;
+}
+
+static enum status attempt(struct ec2_call *call, const struct ec2_action *action,
+                           const char *request_id)
+{
+    TRY(ec2_words_have(CONSTANT_ACTIONS, action->name) ? STATUS_OK
+                                                       : ec2_account_refresh(&call->cloud));
+    ec2_call_renew(call);
+    call->xml->size = 0;
+    writer_format(call->xml, "<%sResponse xmlns=\"http://ec2.amazonaws.com/doc/2016-11-15/\">",
+                  action->name);
+    ec2_xml_text(call->xml, "requestId", request_id);
+    TRY(action->run(call));
+    writer_format(call->xml, "</%sResponse>\n", action->name);
+    return STATUS_OK;
 }
 
 static void ec2_call_cleanup(struct ec2_call *call)
@@ -99,6 +149,7 @@ enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keepe
                             .listing.xml = xml,
                             .begun_ms = time_boot_ms()};
     const struct ec2_action *action;
+    enum status status;
 
     TRY(ec2_form_parse(body, error, &form));
     call.in.form = form;
@@ -106,11 +157,13 @@ enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keepe
     (void)ec2_text(call.in, "Version");
     call.is_dry_run = ec2_flag(call.in, "DryRun");
     (void)snprintf(call.zone, sizeof call.zone, "%sa", site->region);
-    writer_format(xml, "<%sResponse xmlns=\"http://ec2.amazonaws.com/doc/2016-11-15/\">",
-                  action->name);
-    ec2_xml_text(xml, "requestId", request_id);
-    TRY(action->run(&call));
-    writer_format(xml, "</%sResponse>\n", action->name);
+    do {
+        status = attempt(&call, action, request_id);
+    } while (!call.has_committed && ec2_call_is_patient(&call) && ec2_error_take_conflict(error));
+    if (strcmp(error->code, ec2_kind_names(EC2_INSTANCE)->not_found) == 0) {
+        absence_explain(&call, body);
+    }
+    TRY(status);
     return xml->status == STATUS_OK
                ? STATUS_OK
                : ec2_fail(error, "ResponseTooLarge", "The response is too large. Use MaxResults.");

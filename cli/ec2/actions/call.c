@@ -24,16 +24,23 @@ void ec2_call_renew(struct ec2_call *call)
 enum status ec2_call_commit(struct ec2_call *call, struct ec2_change *change)
 {
     TRY(ec2_call_proceed(call));
-    TRY(ec2_change_commit(change, call->error));
+    TRY(ec2_change_check_room(change, call->error));
+    TRY(ec2_change_commit(change, &call->cloud, EC2_BY_USER));
+    call->has_committed = true;
     ec2_call_renew(call);
     return STATUS_OK;
+}
+
+bool ec2_call_is_patient(const struct ec2_call *call)
+{
+    return time_boot_ms() - call->begun_ms < PATIENCE_MS;
 }
 
 bool ec2_call_wait(struct ec2_call *call, unsigned pause_ms)
 {
     uv_sleep(pause_ms);
     ec2_call_renew(call);
-    return time_boot_ms() - call->begun_ms < PATIENCE_MS;
+    return ec2_call_is_patient(call);
 }
 
 enum status ec2_call_list(struct ec2_call *call, const struct ec2_listing_kind *kind)

@@ -4,13 +4,15 @@
  * Invariants:
  * - An action changes nothing before ec2_call_proceed() has passed, so a request with an unknown
  *   parameter or with DryRun has no effect.
+ * - After a conflict, an action runs again unless it has committed a change. So whatever else it
+ *   does before its first commit must be safe to repeat.
  * - The snapshot is older than any list from the coordinator. A VM that the snapshot names is
  *   therefore in the list, unless the coordinator has lost it.
  */
 #ifndef TCCP_CLI_EC2_CALL_H
 #define TCCP_CLI_EC2_CALL_H
 
-#include "cli/ec2/service/cloud.h"
+#include "cli/ec2/service/account.h"
 #include "cli/ec2/service/keeper.h"
 #include "cli/ec2/wire/listing.h"
 
@@ -30,7 +32,7 @@ struct ec2_call {
     struct ec2_listing listing;
     char zone[80];
     uint64_t begun_ms;
-    bool is_dry_run;
+    bool is_dry_run, has_committed;
 };
 
 /* Call it when all parameters have been read, and before the first change. */
@@ -39,6 +41,8 @@ WARN_UNUSED enum status ec2_call_proceed(struct ec2_call *call);
 void ec2_call_renew(struct ec2_call *call);
 /* Proceeds, commits, and renews the snapshot. */
 WARN_UNUSED enum status ec2_call_commit(struct ec2_call *call, struct ec2_change *change);
+/* Whether the client is still expected to wait for its answer. */
+bool ec2_call_is_patient(const struct ec2_call *call);
 /* Pauses and renews the snapshot. Returns false once the client should get its answer anyway. */
 bool ec2_call_wait(struct ec2_call *call, unsigned pause_ms);
 

@@ -147,6 +147,20 @@ enum status ec2_network_choose(struct ec2_call *call, const char *subnet_id, con
                           wanted);
 }
 
+uint32_t ec2_network_address_count(const struct ec2_call *call, const char *name)
+{
+    const Tccp__NetworksReply *reply = call->cloud.networks->networks;
+
+    for (size_t i = 0; i < reply->n_networks; i++) {
+        const Tccp__NetworkAdd *network = reply->networks[i]->settings;
+
+        if (strcmp(network->name, name) == 0) {
+            return (*network->range ? 1U : 0U) + (*network->range6 ? 1U : 0U);
+        }
+    }
+    return 0;
+}
+
 static int network_compare(const void *one, const void *other)
 {
     return strcmp(ec2_subnet_id((*(Tccp__NetworkStatus *const *)one)->settings->name).text,

@@ -21,5 +21,7 @@ struct ec2_id ec2_subnet_id(const char *network);
  * The result is "" if the perimeter has no network. */
 WARN_UNUSED enum status ec2_network_choose(struct ec2_call *call, const char *subnet_id,
                                            const char *preferred, const char **ret_network);
+/* How many addresses a NIC gets on this network. The networks must have been listed. */
+uint32_t ec2_network_address_count(const struct ec2_call *call, const char *name);
 
 #endif

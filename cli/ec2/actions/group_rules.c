@@ -4,6 +4,7 @@
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/plan.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 
 #include <strings.h>
 
@@ -19,13 +20,39 @@ struct rule_edit {
     size_t count;
 };
 
-static bool is_affected(const Tccp__Ec2Record *record, const char *id)
+static bool is_affected(const Tccp__Ec2Records *records, const Tccp__Ec2Record *record,
+                        const char *id)
 {
     const Tccp__Ec2Instance *instance = record->instance;
 
     return !instance->terminates &&
            (strcmp(record->id, id) == 0 ||
-            ec2_strings_have(instance->n_group_ids, instance->group_ids, id));
+            ec2_strings_have(instance->n_group_ids, instance->group_ids, id) ||
+            ec2_rules_name_groups(records, record) || ec2_is_named_by_rules(records, record));
+}
+
+enum status ec2_rules_check(const Tccp__Ec2Records *records, struct ec2_id id,
+                            struct ec2_error *error)
+{
+    const Tccp__Ec2Record *record;
+
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        TRY(is_affected(records, record, id.text) ? ec2_firewall_check(records, record, error)
+                                                  : STATUS_OK);
+    }
+    return STATUS_OK;
+}
+
+static bool is_late(const struct ec2_call *call, const Tccp__Ec2Record *record)
+{
+    const Tccp__Ec2Records *records = call->snapshot->records;
+    const Tccp__VmStatus *vm = ec2_cloud_vm(&call->cloud, record);
+
+    if (!vm) {
+        return record->instance->vm.len > 0 && !ec2_is_administered(records, record);
+    }
+    return (ec2_steps_due(records, record, vm, now_s()) &
+            (1U << EC2_STEP_ALLOW | 1U << EC2_STEP_ADDRESS)) != 0;
 }
 
 /* Sets *ret_late to an instance whose VM has other rules, or to NULL. */
@@ -37,9 +64,7 @@ static enum status late_instances_wake(struct ec2_call *call, const char *id, co
     *ret_late = NULL;
     TRY(ec2_cloud_list_vms(&call->cloud, NULL));
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
-        if (is_affected(record, id) &&
-            ec2_steps_due(records, record, ec2_cloud_vm(&call->cloud, record), now_s()) &
-                1U << EC2_STEP_ALLOW) {
+        if (is_affected(records, record, id) && is_late(call, record)) {
             ec2_keeper_wake(call->keeper, record->id);
             *ret_late = record->id;
         }
@@ -49,16 +74,10 @@ static enum status late_instances_wake(struct ec2_call *call, const char *id, co
 
 enum status ec2_rules_commit(struct ec2_call *call, struct ec2_change *change, struct ec2_id id)
 {
-    const Tccp__Ec2Record *record;
-    struct firewall firewall;
     bool is_patient = true;
     const char *late;
 
-    for (size_t cursor = 0; (record = ec2_record_next(change->records, EC2_INSTANCE, &cursor));) {
-        if (is_affected(record, id.text)) {
-            TRY(ec2_instance_firewall(change->records, record, &firewall, call->error));
-        }
-    }
+    TRY(ec2_rules_check(change->records, id, call->error));
     TRY(ec2_call_commit(call, change));
     for (;;) {
         TRY(late_instances_wake(call, id.text, &late));
@@ -117,6 +136,7 @@ static void rule_replace(Tccp__Ec2Rule *rule, const Tccp__Ec2Rule *other)
 {
     ec2_string_set(&rule->protocol, other->protocol);
     ec2_string_set(&rule->cidr, other->cidr);
+    ec2_string_set(&rule->source_group_id, other->source_group_id);
     ec2_string_set(&rule->description, other->description);
     rule->from_port = other->from_port;
     rule->to_port = other->to_port;
@@ -128,15 +148,17 @@ static enum status rule_apply(struct rule_edit *edit, const Tccp__Ec2Rule *rule)
     Tccp__Ec2Record *record = ec2_rule_find(edit->records, rule);
 
     edit->count++;
+    TRY(edit->adds && !rule->is_egress ? ec2_doubt_check(edit->records, "open a port", call->error)
+                                       : STATUS_OK);
     if (edit->replaced && (!record || record == edit->replaced)) {
         rule_replace(edit->replaced->rule, rule);
         return STATUS_OK;
     }
     if (edit->adds == (record != NULL)) {
-        return ec2_fail(call->error,
-                        record ? "InvalidPermission.Duplicate" : "InvalidPermission.NotFound",
-                        "The group %s such a rule for %s.",
-                        record ? "already has" : "does not have", rule->cidr);
+        return ec2_fail(
+            call->error, record ? "InvalidPermission.Duplicate" : "InvalidPermission.NotFound",
+            "The group %s such a rule for %s%s.", record ? "already has" : "does not have",
+            rule->cidr, rule->source_group_id);
     }
     if (record) {
         ec2_record_remove(edit->records, record);
@@ -174,17 +196,42 @@ static enum status range_read(struct rule_edit *edit, struct ec2_fields fields, 
     return rule_apply(edit, &rule);
 }
 
+static enum status source_group_read(struct rule_edit *edit, struct ec2_fields fields,
+                                     const char *word)
+{
+    Tccp__Ec2Rule rule = edit->rule;
+    Tccp__Ec2Record *group;
+
+    TRY(ec2_group_find(edit->call, edit->records, word, &group));
+    rule.source_group_id = group->id;
+    rule.description = protobuf_string(ec2_line(fields, "Description"));
+    return rule_apply(edit, &rule);
+}
+
+static enum status group_pair_read(struct rule_edit *edit, struct ec2_fields pair)
+{
+    const char *name = ec2_text(pair, "GroupName");
+
+    (void)ec2_choice(pair, "UserId", EC2_ACCOUNT);
+    (void)ec2_choice(pair, "VpcId", EC2_VPC);
+    return source_group_read(
+        edit, pair, name && !ec2_text(pair, "GroupId") ? name : ec2_required(pair, "GroupId"));
+}
+
 static enum status permission_read(struct rule_edit *edit, struct ec2_fields fields)
 {
     const size_t ip4_count = ec2_count(fields, "IpRanges", LIST_LENGTH_MAX);
     const size_t ip6_count = ec2_count(fields, "Ipv6Ranges", LIST_LENGTH_MAX);
+    const size_t group_count = ec2_count(fields, "Groups", LIST_LENGTH_MAX);
 
-    if (ec2_count(fields, "Groups", LIST_LENGTH_MAX) > 0 ||
-        ec2_count(fields, "PrefixListIds", LIST_LENGTH_MAX) > 0) {
+    if (ec2_count(fields, "PrefixListIds", LIST_LENGTH_MAX) > 0) {
         return ec2_fail(edit->call->error, EC2_UNSUPPORTED,
-                        "A rule cannot name a group or a prefix list. Use a range of addresses.");
+                        "A rule cannot name a prefix list. Use a range of addresses or a group.");
     }
     TRY(ports_read(edit, fields));
+    for (size_t i = 0; i < group_count; i++) {
+        TRY(group_pair_read(edit, ec2_item(fields, "Groups", i)));
+    }
     for (size_t i = 0; i < ip4_count; i++) {
         TRY(range_read(edit, ec2_item(fields, "IpRanges", i), false));
     }
@@ -219,8 +266,6 @@ static enum status edit_begin(struct rule_edit *edit, struct ec2_change *change)
     struct ec2_call *call = edit->call;
     Tccp__Ec2Record *group;
 
-    /* Without the coordinator, the request fails before it has changed anything. */
-    TRY(ec2_cloud_list_networks(&call->cloud));
     *change = ec2_change_begin(call->site->store);
     TRY(ec2_group_read(call, change->records, &group));
     edit->records = change->records;
@@ -249,7 +294,8 @@ static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress
     }
     ec2_xml_close(call->xml, "securityGroupRuleSet");
     if (edit.count == 0) {
-        return ec2_fail(call->error, "MissingParameter", "A rule needs a range of addresses.");
+        return ec2_fail(call->error, "MissingParameter",
+                        "A rule needs a range of addresses or a group.");
     }
     return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
 }
@@ -264,6 +310,7 @@ enum status ec2_modify_security_group_rules(struct ec2_call *call)
     for (size_t i = 0; i < count; i++) {
         const struct ec2_fields item = ec2_item(call->in, "SecurityGroupRule", i);
         const struct ec2_fields fields = ec2_member(item, "SecurityGroupRule");
+        const char *source = ec2_text(fields, "ReferencedGroupId");
 
         TRY(ec2_call_find(call, change.records, EC2_RULE, ec2_required(item, "SecurityGroupRuleId"),
                           &edit.replaced));
@@ -273,7 +320,8 @@ enum status ec2_modify_security_group_rules(struct ec2_call *call)
         }
         edit.rule.is_egress = edit.replaced->rule->is_egress;
         TRY(ports_read(&edit, fields));
-        TRY(range_read(&edit, fields, ec2_text(fields, "CidrIpv6") != NULL));
+        TRY(source ? source_group_read(&edit, fields, source)
+                   : range_read(&edit, fields, ec2_text(fields, "CidrIpv6") != NULL));
     }
     return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
 }

@@ -14,5 +14,8 @@ enum status ec2_revoke_security_group_ingress(struct ec2_call *call);
  * enforce the result, and returns when the coordinator has the new rules of all affected VMs. */
 WARN_UNUSED enum status ec2_rules_commit(struct ec2_call *call, struct ec2_change *change,
                                          struct ec2_id id);
+/* Fails if TCCP cannot enforce the rules after a change of this group or instance. */
+WARN_UNUSED enum status ec2_rules_check(const Tccp__Ec2Records *records, struct ec2_id id,
+                                        struct ec2_error *error);
 
 #endif

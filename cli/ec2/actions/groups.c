@@ -4,8 +4,8 @@
 #include "cli/ec2/model/rules.h"
 
 /* No name begins like an id, so one word can be either. */
-static enum status group_find(struct ec2_call *call, const Tccp__Ec2Records *records,
-                              const char *word, Tccp__Ec2Record **ret_group)
+enum status ec2_group_find(struct ec2_call *call, const Tccp__Ec2Records *records, const char *word,
+                           Tccp__Ec2Record **ret_group)
 {
     *ret_group = ec2_record_named(records, EC2_GROUP, word);
     return *ret_group ? STATUS_OK : ec2_call_find(call, records, EC2_GROUP, word, ret_group);
@@ -16,7 +16,7 @@ enum status ec2_group_read(struct ec2_call *call, const Tccp__Ec2Records *record
 {
     const char *name = ec2_text(call->in, "GroupId") ? NULL : ec2_text(call->in, "GroupName");
 
-    return group_find(call, records, name ?: ec2_required(call->in, "GroupId"), ret_group);
+    return ec2_group_find(call, records, name ?: ec2_required(call->in, "GroupId"), ret_group);
 }
 
 enum status ec2_groups_assign(struct ec2_call *call, const Tccp__Ec2Records *records,
@@ -28,7 +28,7 @@ enum status ec2_groups_assign(struct ec2_call *call, const Tccp__Ec2Records *rec
     for (size_t i = 0; i < count; i++) {
         Tccp__Ec2Record *group;
 
-        TRY(group_find(call, records, ec2_text_at(fields, list, i), &group));
+        TRY(ec2_group_find(call, records, ec2_text_at(fields, list, i), &group));
         ec2_strings_add(&instance->n_group_ids, &instance->group_ids, group->id);
     }
     return STATUS_OK;
@@ -78,6 +78,10 @@ enum status ec2_delete_security_group(struct ec2_call *call)
         if (strcmp(record->rule->group_id, group->id) == 0) {
             ec2_record_remove(change.records, record);
             cursor = 0;
+        } else if (strcmp(record->rule->source_group_id, group->id) == 0) {
+            return ec2_fail(call->error, "DependencyViolation",
+                            "The rule %s of %s names the group %s.", record->id,
+                            record->rule->group_id, group->id);
         }
     }
     ec2_record_remove(change.records, group);
@@ -85,32 +89,42 @@ enum status ec2_delete_security_group(struct ec2_call *call)
     return ec2_call_commit(call, &change);
 }
 
-static bool is_ip6(const Tccp__Ec2Rule *rule)
+/* How a permission lists the sources of one kind. */
+static const struct source_kind {
+    const char *list, *element, *filter, *rule_element;
+} source_kinds[] = {
+    {"ipRanges", "cidrIp", "ip-permission.cidr", "cidrIpv4"},
+    {"ipv6Ranges", "cidrIpv6", "ip-permission.ipv6-cidr", "cidrIpv6"},
+    {"groups", "groupId", "ip-permission.group-id", "referencedGroupInfo"},
+};
+
+static const struct source_kind *source_kind_of(const Tccp__Ec2Rule *rule)
 {
-    return strchr(rule->cidr, ':') != NULL;
+    if (*rule->source_group_id) {
+        return &source_kinds[2];
+    }
+    return &source_kinds[strchr(rule->cidr, ':') != NULL];
 }
 
-/* Writes the ranges of one family, of all rules for the same ports from the cursor on. */
-static void ranges_write(struct ec2_call *call, const Tccp__Ec2Record *first, size_t cursor,
-                         bool wants_ip6)
+/* Writes the sources of one kind, of all rules for the same ports from the cursor on. */
+static void sources_write(struct ec2_call *call, const Tccp__Ec2Record *first, size_t cursor,
+                          const struct source_kind *kind)
 {
-    const char *element = wants_ip6 ? "ipv6Ranges" : "ipRanges";
-    const char *filter = wants_ip6 ? "ip-permission.ipv6-cidr" : "ip-permission.cidr";
-
-    ec2_xml_open(call->xml, element);
+    ec2_xml_open(call->xml, kind->list);
     for (const Tccp__Ec2Record *record = first; record;
          record = ec2_record_next(call->snapshot->records, EC2_RULE, &cursor)) {
         const Tccp__Ec2Rule *rule = record->rule;
 
-        if (ec2_rules_share_ports(rule, first->rule) && is_ip6(rule) == wants_ip6) {
+        if (ec2_rules_share_ports(rule, first->rule) && source_kind_of(rule) == kind) {
             ec2_xml_open(call->xml, "item");
-            ec2_field(&call->listing, wants_ip6 ? "cidrIpv6" : "cidrIp",
-                      rule->is_egress ? NULL : filter, rule->cidr);
+            ec2_field(&call->listing, kind->element, rule->is_egress ? NULL : kind->filter,
+                      *rule->cidr ? rule->cidr : rule->source_group_id);
+            ec2_xml_text(call->xml, "userId", *rule->cidr ? NULL : EC2_ACCOUNT);
             ec2_xml_text(call->xml, "description", *rule->description ? rule->description : NULL);
             ec2_xml_close(call->xml, "item");
         }
     }
-    ec2_xml_close(call->xml, element);
+    ec2_xml_close(call->xml, kind->list);
 }
 
 static bool is_first_for_ports(const Tccp__Ec2Records *records, const Tccp__Ec2Record *rule)
@@ -148,9 +162,10 @@ static void permissions_write(struct ec2_call *call, const char *group_id, bool 
             ec2_field_number(listing, "toPort", is_egress ? NULL : "ip-permission.to-port",
                              rule->to_port);
         }
-        ranges_write(call, record, cursor, false);
-        ranges_write(call, record, cursor, true);
-        writer_format(call->xml, "<groups/><prefixListIds/></item>");
+        for (size_t i = 0; i < ARRAY_SIZE(source_kinds); i++) {
+            sources_write(call, record, cursor, &source_kinds[i]);
+        }
+        writer_format(call->xml, "<prefixListIds/></item>");
     }
     ec2_xml_close(call->xml, element);
 }
@@ -160,7 +175,8 @@ enum status ec2_describe_security_groups(struct ec2_call *call)
     static const struct ec2_listing_kind kind = {
         "securityGroupInfo", "GroupId", "GroupName", "InvalidGroup.NotFound",
         "description group-id group-name ip-permission.cidr ip-permission.from-port "
-        "ip-permission.ipv6-cidr ip-permission.protocol ip-permission.to-port owner-id tag-key "
+        "ip-permission.group-id ip-permission.ipv6-cidr ip-permission.protocol "
+        "ip-permission.to-port owner-id tag-key "
         "vpc-id"};
     struct ec2_listing *listing = &call->listing;
     const Tccp__Ec2Record *record;
@@ -194,7 +210,14 @@ void ec2_rule_write(struct ec2_listing *listing, const Tccp__Ec2Record *record)
     ec2_xml_text(listing->xml, "ipProtocol", rule->protocol);
     ec2_xml_number(listing->xml, "fromPort", rule->from_port);
     ec2_xml_number(listing->xml, "toPort", rule->to_port);
-    ec2_xml_text(listing->xml, is_ip6(rule) ? "cidrIpv6" : "cidrIpv4", rule->cidr);
+    if (*rule->cidr) {
+        ec2_xml_text(listing->xml, source_kind_of(rule)->rule_element, rule->cidr);
+    } else {
+        ec2_xml_open(listing->xml, source_kind_of(rule)->rule_element);
+        ec2_xml_text(listing->xml, "groupId", rule->source_group_id);
+        ec2_xml_text(listing->xml, "userId", EC2_ACCOUNT);
+        ec2_xml_close(listing->xml, source_kind_of(rule)->rule_element);
+    }
     ec2_xml_text(listing->xml, "description", *rule->description ? rule->description : NULL);
     ec2_tags_write(listing, record);
 }

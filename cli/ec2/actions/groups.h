@@ -20,5 +20,8 @@ WARN_UNUSED enum status ec2_groups_assign(struct ec2_call *call, const Tccp__Ec2
                                           Tccp__Ec2Instance *instance);
 /* Writes the fields of a securityGroupRuleSet's item. */
 void ec2_rule_write(struct ec2_listing *listing, const Tccp__Ec2Record *record);
+/* By its id or its name. */
+WARN_UNUSED enum status ec2_group_find(struct ec2_call *call, const Tccp__Ec2Records *records,
+                                       const char *word, Tccp__Ec2Record **ret_group);
 
 #endif

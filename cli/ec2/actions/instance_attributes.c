@@ -181,6 +181,7 @@ static enum status groups_set(struct ec2_call *call, const struct named_instance
         return ec2_fail(call->error, "IncorrectInstanceState", "%s was terminated.",
                         instance->id.text);
     }
+    TRY(ec2_doubt_check(change.records, "change an instance's groups", call->error));
     ec2_strings_clear(&fields->n_group_ids, fields->group_ids);
     TRY(ec2_groups_assign(call, change.records, call->in, list, fields));
     return ec2_rules_commit(call, &change, instance->id);

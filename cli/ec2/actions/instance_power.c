@@ -2,6 +2,7 @@
 
 #include "cli/apply/apply_survey.h"
 #include "cli/ec2/actions/instances.h"
+#include "cli/ec2/model/team.h"
 
 #include "lib/client/vm/vm_change.h"
 #include "lib/client/vm/vm_hints.h"
@@ -81,6 +82,13 @@ static enum status target_check(struct ec2_call *call, enum power_verb verb,
                         "%s is protected. Turn off its attribute %s first.", id,
                         verb == POWER_STOP ? "disableApiStop" : "disableApiTermination");
     }
+    if (!target->vm && instance->vm.len > 0 && state != EC2_TERMINATED &&
+        !ec2_may_conclude(call->snapshot->records, target->record)) {
+        return ec2_fail(call->error, "IncorrectInstanceState",
+                        "The VM of %s is not listed to you. Ask the member with the key %s, who "
+                        "has launched it.",
+                        id, target->record->creator);
+    }
     if (verb == POWER_TERMINATE ||
         (verb == POWER_STOP && state == EC2_STOPPED && !needs_stop(target)) ||
         (verb == POWER_START && state == EC2_PENDING)) {
@@ -132,7 +140,7 @@ static enum status terminations_store(struct ec2_call *call, size_t count)
                           ec2_text_at(call->in, "InstanceId", i), &record));
         record->instance->terminates = true;
     }
-    return ec2_change_commit(&change, call->error);
+    return ec2_change_commit(&change, &call->cloud, EC2_BY_USER);
 }
 
 static enum status power_change(struct ec2_call *call, enum power_verb verb, bool is_forced)

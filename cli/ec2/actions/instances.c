@@ -3,6 +3,7 @@
 #include "cli/ec2/actions/catalog.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/instance_types.h"
+#include "cli/ec2/model/team.h"
 
 #define INSTANCE_NOT_FOUND "InvalidInstanceID.NotFound"
 
@@ -113,14 +114,23 @@ static void mapping_write(struct ec2_call *call, const Tccp__Ec2Record *instance
     writer_view(call->xml, view_string("</ebs></item>"));
 }
 
-static void reason_write(struct writer *xml, const Tccp__Ec2Instance *instance,
+static void reason_write(struct ec2_call *call, const Tccp__Ec2Record *record,
                          const Tccp__VmStatus *vm)
 {
+    const Tccp__Ec2Records *records = call->snapshot->records;
+    const Tccp__Ec2Instance *instance = record->instance;
+    struct writer *xml = call->xml;
     const char *code = "VmDetail", *message = vm ? text_or_null(vm->detail) : NULL;
 
     if (instance->failure) {
         code = instance->failure->code;
         message = instance->failure->message;
+    } else if (!vm && !instance->terminates &&
+               (instance->vm.len > 0 ? !ec2_is_administered(records, record)
+                                     : !ec2_is_own_work(records, record))) {
+        code = "OtherEndpoint";
+        message = "Another endpoint of the account has yet to launch this VM, or to make you an "
+                  "administrator.";
     } else if (!vm && instance->vm.len > 0 && !instance->terminates) {
         code = "VmUnknown";
         message =
@@ -156,7 +166,7 @@ void ec2_instance_write(struct ec2_call *call, const Tccp__Ec2Record *record)
     ec2_field(listing, "instanceId", "instance-id", record->id);
     ec2_field(listing, "imageId", "image-id", instance->image_id);
     ec2_state_write(listing, "instanceState", state_observe(call, record, vm));
-    reason_write(call->xml, instance, vm);
+    reason_write(call, record, vm);
     ec2_field(listing, "instanceType", "instance-type", ec2_type_shown(instance, vm));
     ec2_field(listing, "keyName", "key-name", text_or_null(instance->key_name));
     ec2_field(listing, "clientToken", "client-token", text_or_null(record->client_token));

@@ -1,12 +1,14 @@
 #include "cli/ec2/actions/run_instances.h"
 
 #include "cli/ec2/actions/catalog.h"
+#include "cli/ec2/actions/group_rules.h"
 #include "cli/ec2/actions/groups.h"
 #include "cli/ec2/actions/instances.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/actions/volumes.h"
 #include "cli/ec2/model/instance_types.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 #include "cli/ec2/service/images.h"
 
 #include "lib/client/vm/owned_labels.h"
@@ -119,6 +121,7 @@ static enum status image_read(struct run_request *run, const char *subnet_id)
                            settings->network_count > 0 ? settings->networks[0] : NULL, &network));
     (void)snprintf(run->network, sizeof run->network, "%s", network);
     run->instance.network = run->network;
+    run->instance.address_count = ec2_network_address_count(call, network);
     return ec2_cloud_check(&call->cloud, owned_labels_require_level(call->cloud.session));
 }
 
@@ -130,9 +133,9 @@ static enum status instance_add(struct run_request *run, Tccp__Ec2Records *recor
     Tccp__Ec2Instance *instance = record->instance;
     const Tccp__Ec2Record *key_pair = ec2_record_named(records, EC2_KEY_PAIR, instance->key_name);
     const Tccp__Ec2Record *default_group = ec2_record_named(records, EC2_GROUP, EC2_DEFAULT_GROUP);
-    struct firewall firewall;
 
     run->ids[run->count++] = id;
+    ec2_record_claim(records, record);
     if (*instance->key_name && !key_pair) {
         return ec2_fail(call->error, "InvalidKeyPair.NotFound",
                         "The key pair '%s' does not exist. ImportKeyPair adds one.",
@@ -145,22 +148,30 @@ static enum status instance_add(struct run_request *run, Tccp__Ec2Records *recor
     if (instance->n_group_ids == 0 && default_group) {
         ec2_strings_add(&instance->n_group_ids, &instance->group_ids, default_group->id);
     }
-    TRY(ec2_instance_firewall(records, record, &firewall, call->error));
     ec2_token_store(call, record);
     TRY(ec2_tags_apply(call, record));
     return ec2_tags_apply(call, ec2_record_add(records, ec2_id_derive("vol-", id.text).text,
                                                &run->boot_volume.base, now_s()));
 }
 
-static void retry_collect(struct run_request *run, const Tccp__Ec2Records *records)
+/* Returns whether it has taken a launch over from another endpoint of the same key. */
+static bool retry_collect(struct run_request *run, const Tccp__Ec2Records *records)
 {
-    const Tccp__Ec2Record *record;
+    Tccp__Ec2Record *record;
+    bool has_claimed = false;
 
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
-        if (run->count < RUN_COUNT_MAX && ec2_token_matches(run->call, record)) {
-            run->ids[run->count++] = ec2_id_derive("i-", record->id);
+        if (run->count == RUN_COUNT_MAX || !ec2_token_matches(run->call, record)) {
+            continue;
+        }
+        run->ids[run->count++] = ec2_id_derive("i-", record->id);
+        if (record->instance->vm.len == 0 && !ec2_is_own_work(records, record) &&
+            strcmp(record->creator, records->own_key) == 0) {
+            ec2_record_claim(records, record);
+            has_claimed = true;
         }
     }
+    return has_claimed;
 }
 
 /* A retry must succeed even if the image, the key pair or a group has gone meanwhile. */
@@ -179,13 +190,16 @@ static enum status instances_store(struct run_request *run)
     }
     if (is_retry) {
         run->is_retry = true;
-        retry_collect(run, change.records);
         ec2_call_renew(call);
-        return STATUS_OK;
+        return retry_collect(run, change.records)
+                   ? ec2_change_commit(&change, &call->cloud, EC2_BY_KEEPER)
+                   : STATUS_OK;
     }
+    TRY(ec2_doubt_check(change.records, "launch an instance", call->error));
     while (run->count < run->max_count) {
         TRY(instance_add(run, change.records));
     }
+    TRY(ec2_rules_check(change.records, run->ids[0], call->error));
     return ec2_call_commit(call, &change);
 }
 
@@ -218,13 +232,26 @@ static void launches_await(const struct run_request *run)
     }
 }
 
+static enum status terminations_store(const struct run_request *run)
+{
+    OWN(ec2_change) struct ec2_change change = ec2_change_begin(run->call->site->store);
+
+    for (size_t i = 0; i < run->count; i++) {
+        const Tccp__Ec2Record *record = instance_at(run, change.records, i);
+
+        if (record) {
+            record->instance->terminates = true;
+        }
+    }
+    return ec2_change_commit(&change, &run->call->cloud, EC2_BY_USER);
+}
+
 /* If fewer than MinCount could be launched, the others are terminated and the request fails. A
  * retry terminates nothing, because an earlier answer may have named instances that are in use by
  * now. */
 static enum status minimum_check(const struct run_request *run)
 {
     struct ec2_call *call = run->call;
-    OWN(ec2_change) struct ec2_change change = {0};
     const Tccp__Ec2Failure *failure = NULL;
     size_t failed_count = 0;
     bool has_survivor = false;
@@ -243,15 +270,10 @@ static enum status minimum_check(const struct run_request *run)
         (run->is_retry && has_survivor)) {
         return STATUS_OK;
     }
-    change = ec2_change_begin(call->site->store);
-    for (size_t i = 0; i < run->count; i++) {
-        const Tccp__Ec2Record *record = instance_at(run, change.records, i);
-
-        if (record) {
-            record->instance->terminates = true;
-        }
+    while (terminations_store(run) != STATUS_OK) {
+        TRY(ec2_error_take_conflict(call->error) ? ec2_account_refresh(&call->cloud)
+                                                 : STATUS_REFUSED);
     }
-    TRY(ec2_change_commit(&change, call->error));
     for (size_t i = 0; i < run->count; i++) {
         ec2_keeper_wake(call->keeper, run->ids[i].text);
     }

@@ -2,6 +2,7 @@
 
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/plan.h"
+#include "cli/ec2/model/team.h"
 
 #include "lib/client/disk/data_disk.h"
 #include "lib/client/disk/disk_change.h"
@@ -59,7 +60,7 @@ static struct volume_view view_of(const struct ec2_call *call, const Tccp__Ec2Re
         return boot_view_of(call, record);
     }
     instance = ec2_record_find(call->snapshot->records, EC2_INSTANCE, volume->instance_id);
-    view.disk = ec2_cloud_disk(&call->cloud, record->id);
+    view.disk = ec2_cloud_disk(&call->cloud, call->snapshot->records, record->id);
     view.size_gib = view.disk ? ec2_gib_of(view.disk->size) : volume->size_gib;
     view.instance_id = ec2_id_derive("i-", volume->instance_id);
     if (view.disk && view.disk->vm.len > 0) {
@@ -216,6 +217,13 @@ enum status ec2_delete_volume(struct ec2_call *call)
     Tccp__Ec2Record *record;
 
     TRY(view_read(call, &view));
+    if (!view.disk && view.record->volume->was_created &&
+        !ec2_is_administered(call->snapshot->records, view.record)) {
+        return ec2_fail(call->error, "IncorrectState",
+                        "The disk of %s is not listed to you. Ask a member to repeat `tccp-ec2 "
+                        "team add` with your key.",
+                        view.record->id);
+    }
     if (view.disk && !view.attachment) {
         TRY(ec2_call_proceed(call));
         TRY(ec2_cloud_check(&call->cloud,
@@ -257,6 +265,8 @@ static enum status attachment_store(struct ec2_call *call, const struct volume_v
         return ec2_fail(call->error, EC2_INVALID, "%s has another volume as %s.", instance_id,
                         device);
     }
+    TRY(ec2_doubt_check(change.records, "attach a volume", call->error));
+    ec2_string_set(&volume->worker, change.records->endpoint);
     ec2_string_set(&volume->volume->instance_id, instance_id);
     ec2_string_set(&volume->volume->device, device);
     ec2_failure_set(&volume->volume->failure, NULL, NULL);

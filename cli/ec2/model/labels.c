@@ -1,5 +1,6 @@
 #include "cli/ec2/model/labels.h"
 
+#include "lib/base/text.h"
 #include "lib/client/base/context.h"
 
 #include <string.h>
@@ -52,6 +53,9 @@ void ec2_labels_make(const Tccp__Ec2Records *records, const Tccp__Ec2Record *ins
     } else {
         own_put(ret_labels, "host-profile", fields->needs_host_profile ? "yes" : "");
     }
+    if (records->n_members > 1) {
+        own_put(ret_labels, "account", hex_short(protobuf_view(records->founder)).text);
+    }
     for (size_t i = 0; i < vm->n_second_disks; i++) {
         const char *name = vm->second_disks[i]->name;
         const Tccp__Ec2Record *volume =
@@ -88,4 +92,17 @@ void ec2_labels_restore(const struct vm_labels *labels, Tccp__Ec2Record *instanc
 const char *ec2_labels_device(const struct vm_labels *labels, const char *disk_name)
 {
     return own_get(labels, disk_name);
+}
+
+const char *ec2_labels_account(const struct vm_labels *labels)
+{
+    return own_get(labels, "account");
+}
+
+bool ec2_labels_are_present(const Tccp__VmStatus *vm)
+{
+    struct signed_labels document;
+
+    return signed_labels_parse(protobuf_view(vm->signed_labels), &document, NULL) == STATUS_OK &&
+           own_get(&document.labels, "image");
 }

@@ -1,5 +1,5 @@
 /*
- * The labels in which a VM carries its instance's record, so that a lost state file can be rebuilt.
+ * The labels in which a VM carries its instance's record, so that lost records can be rebuilt.
  * Pure.
  *
  * Invariant: a tag never becomes a label that the endpoint uses for itself.
@@ -20,5 +20,9 @@ void ec2_labels_make(const Tccp__Ec2Records *records, const Tccp__Ec2Record *ins
 void ec2_labels_restore(const struct vm_labels *labels, Tccp__Ec2Record *instance);
 /* The device name under which a data disk was attached, or NULL. */
 const char *ec2_labels_device(const struct vm_labels *labels, const char *disk_name);
+/* Whether the VM seems to be an instance. Nothing is verified. */
+bool ec2_labels_are_present(const Tccp__VmStatus *vm);
+/* The first digits of the founder of a team's account, or NULL if the VM is no team's. */
+const char *ec2_labels_account(const struct vm_labels *labels);
 
 #endif

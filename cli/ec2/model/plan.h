@@ -6,12 +6,15 @@
  *   the copying phase of a migration, keeps that state. The VM is proved again afterwards.
  * - An instance that has had a VM is never launched again, even if the coordinator forgets the VM.
  * - Only a request terminates an instance. No step starts a VM that has stopped.
+ * - While the records are in doubt, no step opens a port, launches a VM or changes its owners.
  * - Each step is derived from the present state alone, so a restart at any point loses nothing.
  */
 #ifndef TCCP_CLI_EC2_PLAN_H
 #define TCCP_CLI_EC2_PLAN_H
 
 #include "cli/ec2/model/records.h"
+
+#include "lib/base/firewall.h"
 
 #include "proto/admin.pb-c.h"
 
@@ -38,6 +41,8 @@ enum ec2_step {
     EC2_STEP_DELETE,
     EC2_STEP_FINISH, /* record that it has ended */
     EC2_STEP_ALLOW,
+    EC2_STEP_ADDRESS, /* record its addresses, for the rules that name its groups */
+    EC2_STEP_OWNERS,
     EC2_STEP_PROVE,
     EC2_STEP_LABEL,
     EC2_STEP_ATTACH,
@@ -49,5 +54,10 @@ enum { EC2_TERMINATED_VISIBLE_S = 3600 };
  * VM of its name, or NULL. */
 unsigned ec2_steps_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
                        const Tccp__VmStatus *vm, uint64_t time_s);
+/* Whether the VM needs another firewall, and which. */
+bool ec2_firewall_is_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
+                         const Tccp__VmStatus *vm, struct firewall *ret_firewall);
+/* Returns how many addresses the first NIC has. */
+size_t ec2_addresses_of(const Tccp__VmStatus *vm, const char *ret_addresses[EC2_ADDRESS_COUNT_MAX]);
 
 #endif

@@ -71,13 +71,22 @@ static bool record_is_valid(const Tccp__Ec2Record *record)
             record->instance->vm.len == SHA256_SIZE);
 }
 
+static bool header_is_valid(const Tccp__Ec2Records *records)
+{
+    const bool is_shared = records->format == EC2_SHARED_FORMAT;
+
+    return (is_shared || records->format == EC2_LOCAL_FORMAT) &&
+           records->founder.len == (is_shared ? SHA256_SIZE : 0) &&
+           records->n_members <= EC2_MEMBER_COUNT_MAX;
+}
+
 Tccp__Ec2Records *ec2_records_parse(struct view bytes)
 {
     OWN(ec2_records)
     Tccp__Ec2Records *records = (Tccp__Ec2Records *)protobuf_unpack(&tccp__ec2_records__descriptor,
                                                                     bytes, EC2_RECORDS_SIZE_MAX);
 
-    if (!records || records->format != EC2_RECORDS_FORMAT) {
+    if (!records || !header_is_valid(records)) {
         return NULL;
     }
     for (size_t i = 0; i < records->n_records; i++) {
@@ -200,6 +209,25 @@ Tccp__Ec2Record *ec2_record_add(Tccp__Ec2Records *records, const char *id,
     records->records =
         pointer_insert(records->records, &records->n_records, position_of(records, id), record);
     return record;
+}
+
+Tccp__Ec2Record *ec2_record_put(Tccp__Ec2Records *records, const Tccp__Ec2Record *record)
+{
+    Tccp__Ec2Record *copy = message_copy(&record->base);
+
+    ASSERT(!ec2_record_find(records, (enum ec2_kind)record->kind_case, record->id));
+    records->records = pointer_insert(records->records, &records->n_records,
+                                      position_of(records, record->id), copy);
+    return copy;
+}
+
+bool ec2_record_equal(const Tccp__Ec2Record *one, const Tccp__Ec2Record *other)
+{
+    OWN(wiped_bytes) struct bytes first = {0}, second = {0};
+
+    return protobuf_pack(&one->base, SIZE_MAX, &first) == STATUS_OK &&
+           protobuf_pack(&other->base, SIZE_MAX, &second) == STATUS_OK &&
+           view_equal(bytes_view(&first), bytes_view(&second));
 }
 
 void ec2_record_remove(Tccp__Ec2Records *records, Tccp__Ec2Record *record)

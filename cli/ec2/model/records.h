@@ -14,13 +14,16 @@
 #include "proto/ec2.pb-c.h"
 
 enum {
-    EC2_RECORDS_FORMAT = 1,
+    EC2_LOCAL_FORMAT = 1,
+    EC2_SHARED_FORMAT = 2,
+    EC2_MEMBER_COUNT_MAX = 16,
     EC2_RECORDS_SIZE_MAX = 8 << 20,
     EC2_RECORD_COUNT_MAX = 10000,
     EC2_TAG_COUNT_MAX = 50,
     EC2_TAG_KEY_LENGTH_MAX = 128, /* characters */
     EC2_TAG_VALUE_LENGTH_MAX = 256,
     EC2_ID_DIGIT_COUNT = 17,
+    EC2_ADDRESS_COUNT_MAX = 2, /* of an instance */
 };
 
 #define EC2_DEFAULT_VOLUME_TYPE "gp2"
@@ -57,7 +60,7 @@ static inline uint64_t ec2_gib_of(uint64_t size)
     return size == 0 ? 1 : ((size - 1) >> 30) + 1;
 }
 
-/* NULL if the bytes are not a whole and consistent file of this format. */
+/* NULL if the bytes are not a whole and consistent file of a known format. */
 Tccp__Ec2Records *ec2_records_parse(struct view bytes);
 Tccp__Ec2Records *ec2_records_copy(const Tccp__Ec2Records *records);
 void ec2_records_cleanup(Tccp__Ec2Records **records);
@@ -74,6 +77,9 @@ Tccp__Ec2Record *ec2_record_next(const Tccp__Ec2Records *records, enum ec2_kind 
 /* Adds a record with a copy of `body`, which is the message for the id's kind. */
 Tccp__Ec2Record *ec2_record_add(Tccp__Ec2Records *records, const char *id,
                                 const ProtobufCMessage *body, uint64_t time_s);
+/* Adds a copy of a record of another list. */
+Tccp__Ec2Record *ec2_record_put(Tccp__Ec2Records *records, const Tccp__Ec2Record *record);
+bool ec2_record_equal(const Tccp__Ec2Record *one, const Tccp__Ec2Record *other);
 /* Accepts NULL. */
 void ec2_record_remove(Tccp__Ec2Records *records, Tccp__Ec2Record *record);
 

@@ -7,52 +7,139 @@
 #define ANY_IP4 "0.0.0.0/0"
 #define ANY_IP6 "::/0"
 
-static void rule_write(struct writer *text, const Tccp__Ec2Rule *rule)
+/* The rules of one instance, as a firewall's text. */
+struct rule_text {
+    struct writer writer;
+    unsigned awaited_count; /* of rules whose addresses are not recorded yet */
+    bool allows_egress;
+};
+
+static void rule_text_cleanup(struct rule_text *text)
 {
+    writer_free(&text->writer);
+}
+
+static bool is_in_group(const Tccp__Ec2Record *instance, const char *group_id)
+{
+    return ec2_strings_have(instance->instance->n_group_ids, instance->instance->group_ids,
+                            group_id);
+}
+
+static void rule_write(struct writer *text, const Tccp__Ec2Rule *rule, const char *source)
+{
+    const bool is_ip6 = strchr(source, ':') != NULL;
+
     if (rule->to_port > 0) {
         /* No connection has the port 0, and the firewall does not accept it. */
         writer_format(text, "%s/%d-%d@%s,", rule->protocol, rule->from_port ?: 1, rule->to_port,
-                      rule->cidr);
-    } else {
-        writer_format(text, "%s@%s,", strcmp(rule->protocol, "-1") == 0 ? "all" : "icmp",
-                      rule->cidr);
+                      source);
+    } else if (strcmp(rule->protocol, "-1") == 0) {
+        writer_format(text, "all@%s,", source);
+    } else if (strcmp(rule->protocol, is_ip6 ? "icmpv6" : "icmp") == 0) {
+        writer_format(text, "icmp@%s,", source);
     }
 }
 
-enum status ec2_instance_firewall(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
-                                  struct firewall *ret_firewall, struct ec2_error *error)
+static void group_write(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
+                        const Tccp__Ec2Rule *rule, struct rule_text *text)
 {
-    OWN(writer) struct writer text = writer_new(FIREWALL_TEXT_LENGTH_MAX + 1);
     const Tccp__Ec2Record *record;
-    bool allows_egress = false;
+
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        const Tccp__Ec2Instance *member = record->instance;
+
+        if (record == instance || member->terminates || !*member->network ||
+            !is_in_group(record, rule->source_group_id)) {
+            continue;
+        }
+        for (size_t i = 0; i < member->n_addresses; i++) {
+            rule_write(&text->writer, rule, member->addresses[i]);
+        }
+        if (member->n_addresses == 0) {
+            text->awaited_count += member->address_count ?: EC2_ADDRESS_COUNT_MAX;
+        }
+    }
+}
+
+static enum status firewall_make(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
+                                 bool counts_awaited, struct firewall *ret_firewall,
+                                 struct ec2_error *error)
+{
+    OWN(rule_text) struct rule_text text = {.writer = writer_new(FIREWALL_TEXT_LENGTH_MAX + 1)};
+    const Tccp__Ec2Record *record;
 
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_RULE, &cursor));) {
         const Tccp__Ec2Rule *rule = record->rule;
 
-        if (!ec2_strings_have(instance->instance->n_group_ids, instance->instance->group_ids,
-                              rule->group_id)) {
+        if (!is_in_group(instance, rule->group_id)) {
             continue;
         }
         if (rule->is_egress) {
-            allows_egress |= strcmp(rule->protocol, "-1") == 0 && strcmp(rule->cidr, ANY_IP4) == 0;
+            text.allows_egress |=
+                strcmp(rule->protocol, "-1") == 0 && strcmp(rule->cidr, ANY_IP4) == 0;
+        } else if (*rule->source_group_id) {
+            group_write(records, instance, rule, &text);
         } else {
-            rule_write(&text, rule);
+            rule_write(&text.writer, rule, rule->cidr);
         }
     }
-    writer_view(&text, view_string(text.size == 0 ? "none" : ""));
-    writer_u8(&text, 0);
-    if (text.status != STATUS_OK ||
-        firewall_parse((const char *)text.data, ret_firewall, NULL) != STATUS_OK) {
+    writer_view(&text.writer, view_string(text.writer.size == 0 ? "none" : ""));
+    writer_u8(&text.writer, 0);
+    if (text.writer.status != STATUS_OK ||
+        firewall_parse((const char *)text.writer.data, ret_firewall, NULL) != STATUS_OK ||
+        (counts_awaited &&
+         ret_firewall->rule_count + text.awaited_count > FIREWALL_RULE_COUNT_MAX)) {
         return ec2_fail(error, "RulesPerSecurityGroupLimitExceeded",
-                        "The groups of %s would have more than %d inbound rules together.",
+                        "The groups of %s would have more than %d inbound rules together. A rule "
+                        "that names a group counts once for each address in that group.",
                         instance->id, FIREWALL_RULE_COUNT_MAX);
     }
-    return allows_egress
+    return text.allows_egress
                ? STATUS_OK
                : ec2_fail(error, EC2_UNSUPPORTED,
                           "TCCP does not filter outbound traffic, so one of the groups of %s needs "
                           "an egress rule for all protocols to " ANY_IP4 ".",
                           instance->id);
+}
+
+enum status ec2_instance_firewall(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
+                                  struct firewall *ret_firewall, struct ec2_error *error)
+{
+    return firewall_make(records, instance, false, ret_firewall, error);
+}
+
+enum status ec2_firewall_check(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
+                               struct ec2_error *error)
+{
+    struct firewall firewall;
+
+    return firewall_make(records, instance, true, &firewall, error);
+}
+
+static bool has_group_rule(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
+                           bool as_source)
+{
+    const Tccp__Ec2Record *record;
+
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_RULE, &cursor));) {
+        const Tccp__Ec2Rule *rule = record->rule;
+
+        if (!rule->is_egress && *rule->source_group_id &&
+            is_in_group(instance, as_source ? rule->source_group_id : rule->group_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool ec2_rules_name_groups(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance)
+{
+    return has_group_rule(records, instance, false);
+}
+
+bool ec2_is_named_by_rules(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance)
+{
+    return has_group_rule(records, instance, true);
 }
 
 static void rule_add(Tccp__Ec2Records *records, const Tccp__Ec2Rule *rule, struct digest *seed,
@@ -121,7 +208,8 @@ Tccp__Ec2Record *ec2_rule_find(const Tccp__Ec2Records *records, const Tccp__Ec2R
 
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_RULE, &cursor));) {
         if (ec2_rules_share_ports(record->rule, rule) &&
-            strcmp(record->rule->cidr, rule->cidr) == 0) {
+            strcmp(record->rule->cidr, rule->cidr) == 0 &&
+            strcmp(record->rule->source_group_id, rule->source_group_id) == 0) {
             break;
         }
     }

@@ -2,6 +2,7 @@
 
 #include "cli/ec2/model/labels.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 
 #include "lib/client/vm/owned_labels.h"
 
@@ -16,11 +17,12 @@ static bool is_instance(const struct ec2_cloud *cloud, const Tccp__VmStatus *vm)
            ec2_cloud_is_own(cloud, vm->customer);
 }
 
-static bool is_volume(const struct ec2_cloud *cloud, const Tccp__LastingDisk *disk)
+static bool is_volume(const struct ec2_cloud *cloud, const Tccp__Ec2Records *records,
+                      const Tccp__LastingDisk *disk)
 {
     const struct ec2_id id = ec2_id_derive("vol-", disk->name);
 
-    return id_is_of(id.text, EC2_VOLUME) && ec2_cloud_disk(cloud, id.text) == disk;
+    return id_is_of(id.text, EC2_VOLUME) && ec2_cloud_disk(cloud, records, id.text) == disk;
 }
 
 static Tccp__Ec2Volume *volume_add(Tccp__Ec2Records *records, const char *name)
@@ -60,10 +62,15 @@ static enum status instance_adopt(struct ec2_cloud *cloud, const Tccp__VmStatus 
     const Tccp__Ec2Record *group;
     Tccp__Ec2Record *record;
     struct vm_labels labels;
+    const char *account;
 
     session_restart_timeout(cloud->session);
     TRY(ec2_cloud_open_vm(cloud, listed, &owned));
     TRY(ec2_cloud_check(cloud, owned_labels_read(&ec2_cloud_cli(cloud)->client, &owned, &labels)));
+    account = ec2_labels_account(&labels);
+    if (account && strcmp(account, hex_short(digest_view(&cloud->site->founder)).text) != 0) {
+        return STATUS_OK;
+    }
     if (!is_instance(cloud, owned.status) || ec2_record_find(records, EC2_INSTANCE, owned.name) ||
         (owned.status->n_cards > 0 &&
          firewall_parse(owned.status->allow, &firewall, NULL) != STATUS_OK)) {
@@ -83,18 +90,19 @@ static enum status instance_adopt(struct ec2_cloud *cloud, const Tccp__VmStatus 
     return STATUS_OK;
 }
 
-static enum status adoption_check(struct ec2_cloud *cloud, bool may_adopt, const char *name)
+static enum status adoption_check(struct ec2_cloud *cloud, const char *name)
 {
-    return may_adopt
+    return cloud->site->may_adopt
                ? STATUS_OK
-               : ec2_fail(cloud->error, "IncorrectState",
-                          "the state file is missing, but an endpoint has created %s; if that "
-                          "endpoint runs elsewhere, use it, and otherwise name its file with "
-                          "--state, or rebuild the file with --adopt",
-                          name);
+               : ec2_fail(
+                     cloud->error, "IncorrectState",
+                     "the coordinator has no records for your key, but an endpoint has created %s. "
+                     "In a team, pass --account and --team. Otherwise start that endpoint once, "
+                     "name its file with --state, or rebuild the records with --adopt",
+                     name);
 }
 
-enum status ec2_records_begin(struct ec2_cloud *cloud, bool may_adopt, Tccp__Ec2Records *records)
+enum status ec2_records_begin(struct ec2_cloud *cloud, Tccp__Ec2Records *records)
 {
     TRY(ec2_cloud_list_vms(cloud, NULL));
     TRY(ec2_cloud_list_disks(cloud));
@@ -103,8 +111,8 @@ enum status ec2_records_begin(struct ec2_cloud *cloud, bool may_adopt, Tccp__Ec2
     for (size_t i = 0; i < cloud->disks->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = cloud->disks->disks->disks[i];
 
-        if (is_volume(cloud, disk)) {
-            TRY(adoption_check(cloud, may_adopt, ec2_id_derive("vol-", disk->name).text));
+        if (is_volume(cloud, records, disk)) {
+            TRY(adoption_check(cloud, ec2_id_derive("vol-", disk->name).text));
             (void)volume_add(records, disk->name);
         }
     }
@@ -112,9 +120,10 @@ enum status ec2_records_begin(struct ec2_cloud *cloud, bool may_adopt, Tccp__Ec2
         const Tccp__VmStatus *vm = cloud->vms->vms->vms[i];
 
         if (is_instance(cloud, vm)) {
-            TRY(adoption_check(cloud, may_adopt, vm->name));
+            TRY(adoption_check(cloud, vm->name));
             TRY(instance_adopt(cloud, vm, records));
         }
     }
+    ec2_records_claim(records, private_key_spki(cloud->site->settings.unlocked_key));
     return STATUS_OK;
 }

@@ -1,5 +1,7 @@
 #include "cli/ec2/service/cloud.h"
 
+#include "cli/ec2/model/team.h"
+
 #include "lib/client/disk/disk_find.h"
 #include "lib/settings/user_key.h"
 
@@ -47,11 +49,15 @@ enum status ec2_cloud_check(struct ec2_cloud *cloud, enum exit_code result)
         {REFUSAL_RATE, EC2_UNAVAILABLE},
         {REFUSAL_MEMBERS_FULL, EC2_UNAVAILABLE},
         {REFUSAL_STALE_VERSION, EC2_UNAVAILABLE},
+        {REFUSAL_OUT_OF_ORDER, EC2_UNAVAILABLE},
     };
     const enum refusal_code refusal = refusal_of_name(cloud->failure.code ?: "");
 
     if (result == EXIT_DONE) {
         return STATUS_OK;
+    }
+    if (refusal == REFUSAL_OUT_OF_ORDER && !*cloud->error->code) {
+        cloud->error->is_conflict = true;
     }
     for (size_t i = 0; i < ARRAY_SIZE(codes); i++) {
         if (codes[i].refusal == refusal) {
@@ -63,13 +69,16 @@ enum status ec2_cloud_check(struct ec2_cloud *cloud, enum exit_code result)
                                      : "OperationNotPermitted");
 }
 
-static enum exit_code session_prepare(struct ec2_cloud *cloud, Tccp__AdminResponse **list)
+enum status ec2_cloud_check_read(struct ec2_cloud *cloud, enum exit_code result)
+{
+    return result == EXIT_DONE ? STATUS_OK : failure_report(cloud, EC2_UNAVAILABLE);
+}
+
+static enum exit_code session_prepare(struct ec2_cloud *cloud)
 {
     struct user_settings settings = cloud->site->settings;
     struct session_config config = {.relay = NULL};
 
-    admin_response_cleanup(list);
-    *list = NULL;
     if (cloud->session) {
         session_set_timeout(cloud->session, 0);
         return EXIT_DONE;
@@ -78,6 +87,18 @@ static enum exit_code session_prepare(struct ec2_cloud *cloud, Tccp__AdminRespon
     CLIENT_TRY(user_addresses(&settings, &config.addresses));
     CLIENT_TRY(user_credentials_load(&settings, false, &config));
     return client_session_open(settings.client, &config, &cloud->session);
+}
+
+enum status ec2_cloud_connect(struct ec2_cloud *cloud)
+{
+    return ec2_cloud_check_read(cloud, session_prepare(cloud));
+}
+
+static enum status list_prepare(struct ec2_cloud *cloud, Tccp__AdminResponse **list)
+{
+    admin_response_cleanup(list);
+    *list = NULL;
+    return ec2_cloud_connect(cloud);
 }
 
 static const Tccp__VmStatus *vm_at(const void *item)
@@ -96,10 +117,8 @@ enum status ec2_cloud_list_vms(struct ec2_cloud *cloud, const Tccp__Ec2Record *i
         ec2_cloud_word(instance ? instance->instance->vm : (ProtobufCBinaryData){0});
     const char *word = instance && !*id.text ? instance->id : id.text;
 
-    if (session_prepare(cloud, &cloud->vms) != EXIT_DONE ||
-        vms_ask_about(cloud->session, word, false, &cloud->vms) != EXIT_DONE) {
-        return failure_report(cloud, EC2_UNAVAILABLE);
-    }
+    TRY(list_prepare(cloud, &cloud->vms));
+    TRY(ec2_cloud_check_read(cloud, vms_ask_about(cloud->session, word, false, &cloud->vms)));
     if (cloud->vms->vms->n_vms > 0) {
         qsort(cloud->vms->vms->vms, cloud->vms->vms->n_vms, sizeof(Tccp__VmStatus *), vm_compare);
     }
@@ -108,19 +127,16 @@ enum status ec2_cloud_list_vms(struct ec2_cloud *cloud, const Tccp__Ec2Record *i
 
 enum status ec2_cloud_list_disks(struct ec2_cloud *cloud)
 {
-    return session_prepare(cloud, &cloud->disks) == EXIT_DONE &&
-                   disks_ask(cloud->session, "", &cloud->disks) == EXIT_DONE
-               ? STATUS_OK
-               : failure_report(cloud, EC2_UNAVAILABLE);
+    TRY(list_prepare(cloud, &cloud->disks));
+    return ec2_cloud_check_read(cloud, disks_ask(cloud->session, "", &cloud->disks));
 }
 
 enum status ec2_cloud_list_networks(struct ec2_cloud *cloud)
 {
-    return session_prepare(cloud, &cloud->networks) == EXIT_DONE &&
-                   session_ask(cloud->session, SESSION_READ, "list the networks",
-                               ADMIN_EMPTY(networks_list), &cloud->networks) == EXIT_DONE
-               ? STATUS_OK
-               : failure_report(cloud, EC2_UNAVAILABLE);
+    TRY(list_prepare(cloud, &cloud->networks));
+    return ec2_cloud_check_read(cloud,
+                                session_ask(cloud->session, SESSION_READ, "list the networks",
+                                            ADMIN_EMPTY(networks_list), &cloud->networks));
 }
 
 const Tccp__VmStatus *ec2_cloud_vm(const struct ec2_cloud *cloud, const Tccp__Ec2Record *instance)
@@ -158,15 +174,27 @@ const Tccp__VmStatus *ec2_cloud_candidate(const struct ec2_cloud *cloud,
     return found;
 }
 
-const Tccp__LastingDisk *ec2_cloud_disk(const struct ec2_cloud *cloud, const char *volume_id)
+static bool is_members(const Tccp__Ec2Records *records, ProtobufCBinaryData first_owner)
 {
+    const struct view key = ec2_member_key(records, hex_short(protobuf_view(first_owner)).text);
+    const struct digest key_id = sha256(key);
+
+    return key.size > 0 && view_equal(digest_view(&key_id), protobuf_view(first_owner));
+}
+
+const Tccp__LastingDisk *ec2_cloud_disk(const struct ec2_cloud *cloud,
+                                        const Tccp__Ec2Records *records, const char *volume_id)
+{
+    const Tccp__Ec2Record *record = ec2_record_find(records, EC2_VOLUME, volume_id);
+    const struct view id = record ? protobuf_view(record->volume->disk) : (struct view){0};
     const struct ec2_id name = ec2_disk_name(volume_id);
 
     for (size_t i = 0; i < cloud->disks->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = cloud->disks->disks->disks[i];
 
         if (strcmp(disk->name, name.text) == 0 && !disk->removed &&
-            ec2_cloud_is_own(cloud, disk->customer)) {
+            (id.size > 0 ? view_equal(id, protobuf_view(disk->id))
+                         : is_members(records, disk->customer))) {
             return disk;
         }
     }

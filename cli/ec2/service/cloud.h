@@ -3,8 +3,9 @@
  *
  * Invariants:
  * - A list that cannot be fetched is the error Unavailable, and never an empty list.
- * - Anybody can name the customer as an owner of a VM or a disk. A name therefore finds only those
- *   whose first owner is the customer, and an instance that has a VM finds it only by its id.
+ * - Anybody can name the customer as an owner of a VM or a disk. A name therefore finds only a VM
+ *   whose first owner is the customer, or a disk whose first owner is a member. A record that has
+ *   the id of its VM or disk finds it only by that.
  */
 #ifndef TCCP_CLI_EC2_CLOUD_H
 #define TCCP_CLI_EC2_CLOUD_H
@@ -29,8 +30,12 @@ DEFINE_OWN_VALUE(ec2_cloud, ec2_cloud_close)
 const struct cli *ec2_cloud_cli(struct ec2_cloud *cloud);
 /* Turns the result of the client library into EC2's error. */
 WARN_UNUSED enum status ec2_cloud_check(struct ec2_cloud *cloud, enum exit_code result);
+/* The same for a question, each of whose failures is the error Unavailable. */
+WARN_UNUSED enum status ec2_cloud_check_read(struct ec2_cloud *cloud, enum exit_code result);
 
-/* Each of these opens the session if necessary, restarts its timeout, and replaces an earlier list.
+/* Opens the session if necessary, and restarts its timeout. */
+WARN_UNUSED enum status ec2_cloud_connect(struct ec2_cloud *cloud);
+/* Each of these connects, and replaces an earlier list.
  * With an instance, only that instance's VM is listed. */
 WARN_UNUSED enum status ec2_cloud_list_vms(struct ec2_cloud *cloud,
                                            const Tccp__Ec2Record *instance);
@@ -42,7 +47,8 @@ const Tccp__VmStatus *ec2_cloud_vm(const struct ec2_cloud *cloud, const Tccp__Ec
 /* The same, but if the instance has no VM yet, an own VM of its name that is not authenticated. */
 const Tccp__VmStatus *ec2_cloud_candidate(const struct ec2_cloud *cloud,
                                           const Tccp__Ec2Record *instance);
-const Tccp__LastingDisk *ec2_cloud_disk(const struct ec2_cloud *cloud, const char *volume_id);
+const Tccp__LastingDisk *ec2_cloud_disk(const struct ec2_cloud *cloud,
+                                        const Tccp__Ec2Records *records, const char *volume_id);
 
 bool ec2_cloud_is_own(const struct ec2_cloud *cloud, ProtobufCBinaryData first_owner);
 /* How the client library is told which VM or disk is meant. */

@@ -1,5 +1,6 @@
 #include "cli/ec2/service/keeper.h"
 
+#include "cli/ec2/service/account.h"
 #include "cli/ec2/service/steps.h"
 
 #include "lib/base/arithmetic.h"
@@ -131,12 +132,18 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
     unsigned failed = 0, step_count = 0;
 
     while (time_boot_ms() - begun_ms < TURN_MS) {
-        OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(site->store);
-        struct ec2_task task = {&cloud, snapshot->records,
-                                ec2_record_find(snapshot->records, EC2_INSTANCE, id), NULL};
+        OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
+        struct ec2_task task = {.cloud = &cloud};
         enum ec2_step step;
         unsigned due;
 
+        if (ec2_account_refresh(&cloud) != STATUS_OK) {
+            failure_log(id, &error);
+            return false;
+        }
+        snapshot = ec2_snapshot_take(site->store);
+        task.records = snapshot->records;
+        task.instance = ec2_record_find(snapshot->records, EC2_INSTANCE, id);
         if (!task.instance) {
             return false;
         }
@@ -159,7 +166,7 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
         if (step == EC2_STEP_WAIT) {
             uv_sleep(
                 (unsigned)max_u64(PAUSE_MIN_MS, (time_boot_ms() - begun_ms) / PASSED_PER_PAUSE));
-        } else if (step_run(keeper, &task, step) != STATUS_OK) {
+        } else if (step_run(keeper, &task, step) != STATUS_OK && !ec2_error_take_conflict(&error)) {
             failed |= 1U << step;
             failure_log(id, &error);
         }
@@ -181,12 +188,20 @@ static void *work(void *argument)
 
 static void scan(struct ec2_keeper *keeper)
 {
-    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(keeper->site->store);
+    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
     struct ec2_error error = {.code = ""};
     OWN(ec2_cloud) struct ec2_cloud cloud = {.site = keeper->site, .error = &error};
     size_t cursor = 0;
-    const Tccp__Ec2Record *instance = ec2_record_next(snapshot->records, EC2_INSTANCE, &cursor);
+    const Tccp__Ec2Record *instance;
 
+    if (ec2_account_refresh(&cloud) != STATUS_OK) {
+        log_event(LOG_WARNING,
+                  ec2_error_is_transient(&error) ? "coordinator-unavailable" : "records-refused",
+                  "detail=\"%s\"", error.message);
+        return;
+    }
+    snapshot = ec2_snapshot_take(keeper->site->store);
+    instance = ec2_record_next(snapshot->records, EC2_INSTANCE, &cursor);
     if (instance && ec2_cloud_list_vms(&cloud, NULL) != STATUS_OK) {
         log_event(LOG_WARNING, "coordinator-unavailable", "detail=\"%s\"", error.message);
         return;

@@ -13,6 +13,12 @@ struct ec2_site {
     const char *image_directory, *region;
     const char *default_network; /* NULL: the perimeter's only one */
     uint64_t grace_ms;           /* for a guest to shut down */
+    struct digest perimeter_id, key_id;
+    struct digest founder;      /* the key id that names the account */
+    const char *team_directory; /* NULL: only its own key is trusted */
+    size_t leaving_count;       /* `team remove` also trusts the keys that it removes */
+    struct digest leaving[EC2_MEMBER_COUNT_MAX];
+    bool may_adopt;
     struct ec2_store *store;
 };
 

@@ -2,8 +2,12 @@
 
 #include "cli/ec2/model/instance_types.h"
 #include "cli/ec2/model/labels.h"
-#include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
+#include "cli/ec2/service/account.h"
+#include "cli/ec2/service/firewalls.h"
 #include "cli/ec2/service/images.h"
+#include "cli/ec2/service/owners.h"
+#include "cli/ec2/service/team_keys.h"
 
 #include "lib/client/disk/data_disk.h"
 #include "lib/client/launch/launch.h"
@@ -12,15 +16,30 @@
 
 #include <stdio.h>
 
-/* The record exists, because only a step of the same instance removes it. */
-static Tccp__Ec2Instance *instance_edit(const struct ec2_task *task, struct ec2_change *change)
-{
-    const Tccp__Ec2Record *record;
+/* Edits the instance's record. `result` is what a step has found. */
+typedef void record_edit(const struct ec2_task *task, Tccp__Ec2Records *records,
+                         Tccp__Ec2Instance *instance, const void *result);
 
-    *change = ec2_change_begin(task->cloud->site->store);
-    record = ec2_record_find(change->records, EC2_INSTANCE, task->instance->id);
-    ASSERT(record);
-    return record->instance;
+/* A step's result stays true whatever else has changed, so it is recorded again after a conflict.
+ */
+static enum status result_record(const struct ec2_task *task, record_edit *edit, const void *result)
+{
+    for (;;) {
+        OWN(ec2_change) struct ec2_change change = ec2_change_begin(task->cloud->site->store);
+        const Tccp__Ec2Record *record =
+            ec2_record_find(change.records, EC2_INSTANCE, task->instance->id);
+        enum status status;
+
+        if (!record) {
+            return STATUS_OK;
+        }
+        edit(task, change.records, record->instance, result);
+        status = ec2_change_commit(&change, task->cloud, EC2_BY_KEEPER);
+        if (!ec2_error_take_conflict(task->cloud->error)) {
+            return status;
+        }
+        TRY(ec2_account_refresh(task->cloud));
+    }
 }
 
 static void launch_data_drop(Tccp__Ec2Instance *instance)
@@ -29,22 +48,23 @@ static void launch_data_drop(Tccp__Ec2Instance *instance)
     ec2_bytes_set(&instance->user_data, (struct view){0});
 }
 
-static enum status vm_record(const struct ec2_task *task, const struct digest *vm)
+static void vm_set(UNUSED const struct ec2_task *task, UNUSED Tccp__Ec2Records *records,
+                   Tccp__Ec2Instance *instance, const void *vm)
 {
-    OWN(ec2_change) struct ec2_change change = {0};
-    Tccp__Ec2Instance *instance = instance_edit(task, &change);
-
     ec2_bytes_set(&instance->vm, digest_view(vm));
     launch_data_drop(instance);
-    return ec2_change_commit(&change, task->cloud->error);
 }
 
-/* `failure` is the reason if the launch was refused, and otherwise NULL. */
-static enum status end_record(const struct ec2_task *task, const struct ec2_error *failure)
+/* The result is the error if the launch was refused, and otherwise NULL. */
+static void end_set(const struct ec2_task *task, Tccp__Ec2Records *records,
+                    Tccp__Ec2Instance *instance, const void *result)
 {
-    OWN(ec2_change) struct ec2_change change = {0};
-    Tccp__Ec2Instance *instance = instance_edit(task, &change);
+    const struct ec2_error *failure = result;
 
+    /* Another endpoint has found its VM meanwhile. */
+    if (instance->vm.len != task->instance->instance->vm.len) {
+        return;
+    }
     instance->terminates = true;
     instance->ended_at_s = now_s();
     ec2_failure_set(&instance->failure, failure ? failure->code : NULL,
@@ -52,19 +72,26 @@ static enum status end_record(const struct ec2_task *task, const struct ec2_erro
     ec2_strings_clear(&instance->n_group_ids, instance->group_ids);
     ec2_strings_clear(&instance->n_attaching_ids, instance->attaching_ids);
     launch_data_drop(instance);
-    ec2_record_remove(change.records,
-                      ec2_record_find(change.records, EC2_VOLUME,
-                                      ec2_id_derive("vol-", task->instance->id).text));
-    return ec2_change_commit(&change, task->cloud->error);
+    ec2_record_remove(records, ec2_record_find(records, EC2_VOLUME,
+                                               ec2_id_derive("vol-", task->instance->id).text));
 }
 
-static enum status forget(const struct ec2_task *task)
+static void forget(const struct ec2_task *task, Tccp__Ec2Records *records,
+                   UNUSED Tccp__Ec2Instance *instance, UNUSED const void *result)
 {
-    OWN(ec2_change) struct ec2_change change = ec2_change_begin(task->cloud->site->store);
+    ec2_record_remove(records, ec2_record_find(records, EC2_INSTANCE, task->instance->id));
+}
 
-    ec2_record_remove(change.records,
-                      ec2_record_find(change.records, EC2_INSTANCE, task->instance->id));
-    return ec2_change_commit(&change, task->cloud->error);
+static void addresses_set(const struct ec2_task *task, UNUSED Tccp__Ec2Records *records,
+                          Tccp__Ec2Instance *instance, UNUSED const void *result)
+{
+    const char *addresses[EC2_ADDRESS_COUNT_MAX];
+    const size_t count = ec2_addresses_of(task->vm, addresses);
+
+    ec2_strings_clear(&instance->n_addresses, instance->addresses);
+    for (size_t i = 0; i < count; i++) {
+        ec2_strings_add(&instance->n_addresses, &instance->addresses, addresses[i]);
+    }
 }
 
 static enum status vm_bind(const struct ec2_task *task)
@@ -78,7 +105,7 @@ static enum status vm_bind(const struct ec2_task *task)
         return ec2_fail(task->cloud->error, "OperationNotPermitted",
                         "The VM %s was not launched by this endpoint.", task->instance->id);
     }
-    return vm_record(task, &owned.id);
+    return result_record(task, vm_set, &owned.id);
 }
 
 /* A request sets only these parts. The policy and all else stay as the image's file has them. */
@@ -109,8 +136,9 @@ static enum status spec_complete(const struct ec2_task *task, struct writer *ssh
     if (host_name_is_valid(name_tag)) {
         spec->boot.host_name = name_tag;
     }
-    return ec2_instance_firewall(task->records, task->instance, &spec->firewall,
-                                 task->cloud->error);
+    /* The rules may change during an upload, so ports are opened only by a later step. */
+    spec->firewall.rule_count = 0;
+    return STATUS_OK;
 }
 
 static enum status launch_send(const struct ec2_task *task)
@@ -120,6 +148,7 @@ static enum status launch_send(const struct ec2_task *task)
     OWN(vm_file) struct vm_file file = {.name = ""};
     OWN(writer) struct writer ssh_keys = writer_new(BOOT_SSH_KEYS_SIZE_MAX);
     OWN(launch_source) struct launch_source source = {.key_file = NULL};
+    OWN(ec2_team_keys) struct ec2_team_keys keys = {0};
     OWN(launch_job)
     struct launch_job job = {
         .client = &cli->client, .source = &source, .request = &file.input.request};
@@ -129,6 +158,10 @@ static enum status launch_send(const struct ec2_task *task)
     TRY(spec_complete(task, &ssh_keys, &file.input.request.spec));
     source.key_file = file.source.key_file;
     TRY(ec2_cloud_check(cloud, launch_source_open(&cli->client, file.image, &source)));
+    TRY(ec2_cloud_check(cloud, ec2_team_keys_load(cloud->site, &cli->client, &keys)));
+    if (!file.input.request.signed_by) {
+        file.input.request.signed_by = ec2_team_image_signer(&keys, &source.image);
+    }
     TRY(ec2_cloud_check(cloud, launch_job_prepare(&job)));
     /* The library would fall back to an ephemeral disk, which a stop discards. */
     if (job.spec.is_ephemeral) {
@@ -136,7 +169,7 @@ static enum status launch_send(const struct ec2_task *task)
                         file.image);
     }
     TRY(ec2_cloud_check(cloud, launch_perform(cloud->session, &job)));
-    return vm_record(task, &job.record.vm);
+    return result_record(task, vm_set, &job.record.vm);
 }
 
 static enum status launch(const struct ec2_task *task)
@@ -153,7 +186,8 @@ static enum status launch(const struct ec2_task *task)
     /* The cause may be an earlier attempt that has succeeded after all. */
     failure = TAKE(*cloud->error);
     TRY(ec2_cloud_list_vms(cloud, task->instance));
-    return ec2_cloud_candidate(cloud, task->instance) ? STATUS_OK : end_record(task, &failure);
+    return ec2_cloud_candidate(cloud, task->instance) ? STATUS_OK
+                                                      : result_record(task, end_set, &failure);
 }
 
 static enum profile_demand demand_of(const Tccp__Ec2Instance *instance)
@@ -164,6 +198,21 @@ static enum profile_demand demand_of(const Tccp__Ec2Instance *instance)
     return instance->needs_host_profile ? PROFILE_BY_REQUEST : PROFILE_OPTIONAL;
 }
 
+struct proof_result {
+    uint64_t generation;
+    struct ec2_error failure;
+};
+
+static void proof_set(UNUSED const struct ec2_task *task, UNUSED Tccp__Ec2Records *records,
+                      Tccp__Ec2Instance *instance, const void *result)
+{
+    const struct proof_result *proof = result;
+
+    instance->proven_generation = proof->generation;
+    ec2_failure_set(&instance->failure, *proof->failure.code ? "ProofNotVerified" : NULL,
+                    proof->failure.message);
+}
+
 static enum status prove(const struct ec2_task *task, const char *word)
 {
     const Tccp__Ec2Failure *former = task->instance->instance->failure;
@@ -172,45 +221,55 @@ static enum status prove(const struct ec2_task *task, const char *word)
     const enum status status = ec2_cloud_check(
         cloud, client_proof_get(cloud->session, word, false, demand_of(task->instance->instance),
                                 (struct digest){{0}}, &proof));
-    OWN(ec2_change) struct ec2_change change = {0};
-    Tccp__Ec2Instance *instance;
+    struct proof_result result;
 
+    /* Two endpoints may word a failure differently, and must not replace it in turns. */
     if (status != STATUS_OK && (ec2_error_is_transient(cloud->error) ||
-                                (former && strcmp(former->message, cloud->error->message) == 0))) {
+                                (former && (strcmp(former->message, cloud->error->message) == 0 ||
+                                            !ec2_is_own_work(task->records, task->instance))))) {
         return status;
     }
-    instance = instance_edit(task, &change);
-    instance->proven_generation = status == STATUS_OK ? proof.verdict.report.fields.generation : 0;
-    ec2_failure_set(&instance->failure, status == STATUS_OK ? NULL : "ProofNotVerified",
-                    cloud->error->message);
-    TRY(ec2_change_commit(&change, cloud->error));
+    result.generation = status == STATUS_OK ? proof.verdict.report.fields.generation : 0;
+    result.failure = TAKE(*cloud->error);
+    TRY(result_record(task, proof_set, &result));
+    *cloud->error = result.failure;
     return status;
 }
 
+/* The records are read after the VM, so the coordinator refuses labels that are older than its. */
 static enum status label(const struct ec2_task *task)
 {
+    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
     OWN(owned_vm) struct owned_vm owned = {0};
+    const Tccp__Ec2Record *instance;
     struct vm_labels labels;
 
     TRY(ec2_cloud_open_vm(task->cloud, task->vm, &owned));
-    ec2_labels_make(task->records, task->instance, task->vm, &labels);
+    TRY(ec2_account_refresh(task->cloud));
+    snapshot = ec2_snapshot_take(task->cloud->site->store);
+    instance = ec2_record_find(snapshot->records, EC2_INSTANCE, task->instance->id);
+    if (!instance) {
+        return STATUS_OK;
+    }
+    ec2_labels_make(snapshot->records, instance, owned.status, &labels);
     return ec2_cloud_check(task->cloud, owned_labels_set(task->cloud->session, &owned, &labels));
 }
 
 static enum status disk_attach(const struct ec2_task *task, const char *word, const char *volume_id)
 {
     const struct vm_target target = {.word = word, .if_needed = true, .waits = true};
+    const struct attach_options options = {.accepts_other_first_owner = true};
     const Tccp__Ec2Record *volume = ec2_record_find(task->records, EC2_VOLUME, volume_id);
     struct ec2_cloud *cloud = task->cloud;
     OWN(attach_result) struct attach_result result = {0};
     const Tccp__LastingDisk *disk;
 
     TRY(ec2_cloud_list_disks(cloud));
-    disk = ec2_cloud_disk(cloud, volume_id);
+    disk = ec2_cloud_disk(cloud, task->records, volume_id);
     if (disk) {
         TRY(ec2_cloud_check(cloud,
                             client_disk_attach(cloud->session, &target,
-                                               ec2_cloud_word(disk->id).text, false, &result)));
+                                               ec2_cloud_word(disk->id).text, options, &result)));
         attach_result_warn(session_context(cloud->session), &target, &result);
         return STATUS_OK;
     }
@@ -225,29 +284,45 @@ static enum status disk_attach(const struct ec2_task *task, const char *word, co
                                            volume->volume->size_gib << 30, &result));
 }
 
-static enum status attach(const struct ec2_task *task, const char *word)
+static void attachment_set(const struct ec2_task *task, Tccp__Ec2Records *records,
+                           Tccp__Ec2Instance *instance, const void *result)
 {
     const char *volume_id = task->instance->instance->attaching_ids[0];
+    const Tccp__LastingDisk *disk = ec2_cloud_disk(task->cloud, records, volume_id);
+    Tccp__Ec2Record *volume = ec2_record_find(records, EC2_VOLUME, volume_id);
+    const struct ec2_error *failure = result;
+
+    ec2_strings_remove(&instance->n_attaching_ids, instance->attaching_ids, volume_id);
+    if (!volume) {
+        return;
+    }
+    ec2_failure_set(&volume->volume->failure, *failure->code ? failure->code : NULL,
+                    failure->message);
+    if (disk) {
+        volume->volume->was_created = true;
+        ec2_bytes_set(&volume->volume->disk, protobuf_view(disk->id));
+    }
+    /* An attached disk has the owners of its VM. */
+    if (disk && disk->vm.len > 0) {
+        ec2_strings_clear(&volume->n_owners, volume->owners);
+        for (size_t i = 0; i < task->instance->n_owners; i++) {
+            ec2_strings_add(&volume->n_owners, &volume->owners, task->instance->owners[i]);
+        }
+    }
+}
+
+static enum status attach(const struct ec2_task *task, const char *word)
+{
     struct ec2_cloud *cloud = task->cloud;
-    OWN(ec2_change) struct ec2_change change = {0};
-    Tccp__Ec2Instance *instance;
-    const Tccp__Ec2Record *volume;
     struct ec2_error failure;
 
-    if (disk_attach(task, word, volume_id) != STATUS_OK && ec2_error_is_transient(cloud->error)) {
+    if (disk_attach(task, word, task->instance->instance->attaching_ids[0]) != STATUS_OK &&
+        ec2_error_is_transient(cloud->error)) {
         return STATUS_REFUSED;
     }
     failure = TAKE(*cloud->error);
     TRY(ec2_cloud_list_disks(cloud));
-    instance = instance_edit(task, &change);
-    ec2_strings_remove(&instance->n_attaching_ids, instance->attaching_ids, volume_id);
-    volume = ec2_record_find(change.records, EC2_VOLUME, volume_id);
-    if (volume) {
-        volume->volume->was_created |= ec2_cloud_disk(cloud, volume_id) != NULL;
-        ec2_failure_set(&volume->volume->failure, *failure.code ? failure.code : NULL,
-                        failure.message);
-    }
-    return ec2_change_commit(&change, cloud->error);
+    return result_record(task, attachment_set, &failure);
 }
 
 enum status ec2_step_run(const struct ec2_task *task, enum ec2_step step)
@@ -256,11 +331,10 @@ enum status ec2_step_run(const struct ec2_task *task, enum ec2_step step)
     const struct vm_target target = {.word = word.text, .if_needed = true};
     struct ec2_cloud *cloud = task->cloud;
     OWN(vm_result) struct vm_result result = {0};
-    struct firewall firewall;
 
     switch (step) {
     case EC2_STEP_FORGET:
-        return forget(task);
+        return result_record(task, forget, NULL);
     case EC2_STEP_BIND:
         return vm_bind(task);
     case EC2_STEP_LAUNCH:
@@ -269,14 +343,20 @@ enum status ec2_step_run(const struct ec2_task *task, enum ec2_step step)
         return ec2_cloud_check(
             cloud, client_vm_stop(cloud->session, &target, cloud->site->grace_ms, &result));
     case EC2_STEP_DELETE:
+        TRY(task->instance->instance->n_addresses > 0 ? ec2_firewalls_follow_groups(cloud)
+                                                      : STATUS_OK);
         return ec2_cloud_check(
             cloud, client_vm_delete(cloud->session, &target,
                                     &(struct delete_options){.erases_now = false}, &result));
     case EC2_STEP_FINISH:
-        return end_record(task, NULL);
+        return result_record(task, end_set, NULL);
     case EC2_STEP_ALLOW:
-        TRY(ec2_instance_firewall(task->records, task->instance, &firewall, cloud->error));
-        return ec2_cloud_check(cloud, client_vm_allow(cloud->session, &target, &firewall, &result));
+        return ec2_firewall_update(cloud, task->instance->id, task->vm);
+    case EC2_STEP_ADDRESS:
+        TRY(result_record(task, addresses_set, NULL));
+        return ec2_firewalls_follow_groups(cloud);
+    case EC2_STEP_OWNERS:
+        return ec2_vm_owners_update(cloud, task->records, task->instance, task->vm);
     case EC2_STEP_PROVE:
         return prove(task, word.text);
     case EC2_STEP_LABEL:

@@ -1,10 +1,15 @@
 #include "cli/ec2/service/store.h"
 
+#include "cli/ec2/model/team.h"
+
 #include "lib/base/descriptor.h"
+#include "lib/base/log.h"
 #include "lib/client/base/files.h"
+#include "lib/client/vm/former_keys.h"
 #include "lib/crypto/entropy.h"
 #include "lib/daemon/file.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -12,7 +17,7 @@
 #include <sys/file.h>
 
 struct ec2_store {
-    char path[PATH_MAX];
+    char path[PATH_MAX]; /* empty if the file is only read */
     pthread_mutex_t change_lock, snapshot_lock;
     struct ec2_snapshot *current;
 };
@@ -30,7 +35,8 @@ static void snapshot_publish(struct ec2_store *store, Tccp__Ec2Records *records)
 }
 
 /* The descriptor stays open, and the lock held, until the process ends. */
-static enum exit_code lock_take(const struct client_context *client, const char *path)
+static enum exit_code lock_take(const struct client_context *client, const char *path,
+                                bool *ret_is_locked)
 {
     char lock_path[PATH_MAX];
     OWN(fd) int fd = -1;
@@ -41,11 +47,10 @@ static enum exit_code lock_take(const struct client_context *client, const char 
     if (fd < 0) {
         return client_fail_errno(client, "create", lock_path);
     }
-    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        return client_fail(client, EXIT_FAILED, "use that one, or stop it first",
-                           "another tccp-ec2 is running with the state file %s", path);
+    *ret_is_locked = flock(fd, LOCK_EX | LOCK_NB) == 0;
+    if (*ret_is_locked) {
+        (void)fd_take(&fd);
     }
-    (void)fd_take(&fd);
     return EXIT_DONE;
 }
 
@@ -57,7 +62,7 @@ static enum exit_code records_load(const struct client_context *client, const ch
     const enum status status = file_read(path, EC2_RECORDS_SIZE_MAX, &bytes);
 
     if (status == STATUS_NOT_FOUND) {
-        empty.format = EC2_RECORDS_FORMAT;
+        empty.format = EC2_LOCAL_FORMAT;
         empty.perimeter = protobuf_data(digest_view(perimeter_id));
         *records = ec2_records_copy(&empty);
         return EXIT_DONE;
@@ -66,7 +71,7 @@ static enum exit_code records_load(const struct client_context *client, const ch
     *records = ec2_records_parse(bytes_view(&bytes));
     if (!*records) {
         return client_fail(client, EXIT_FAILED,
-                           "move it away, and pass --adopt to rebuild it from the VMs",
+                           "move it away; if the coordinator lacks the records too, pass --adopt",
                            "%s is damaged, or is not a state file of this release", path);
     }
     return view_equal(protobuf_view((*records)->perimeter), digest_view(perimeter_id))
@@ -75,19 +80,83 @@ static enum exit_code records_load(const struct client_context *client, const ch
                              "%s belongs to another perimeter", path);
 }
 
-enum exit_code ec2_store_open(const struct client_context *client, const char *path,
-                              const struct digest *perimeter_id, struct ec2_store **ret_store)
+static void credentials_draw(Tccp__Ec2Records *records)
+{
+    const struct digest secret = ec2_id_seed();
+    struct ec2_id access_key = ec2_id_make("TCP", ec2_id_seed());
+
+    for (char *at = access_key.text; *at; at++) {
+        *at = (char)toupper(*at);
+    }
+    ec2_string_set(&records->access_key, access_key.text);
+    ec2_string_set(&records->secret_key, hex_digest(&secret).text);
+}
+
+/* A new key cannot read the account of the key that it has replaced, so it founds its own from the
+ * file. That file may be outdated. */
+static enum exit_code account_follow(const struct client_context *client,
+                                     const struct ec2_store_config *config,
+                                     Tccp__Ec2Records *records)
+{
+    const struct digest key_id = sha256(config->own_key);
+    struct digest founder;
+
+    if (digest_of_view(protobuf_view(records->founder), &founder) != STATUS_OK ||
+        digest_equal(&founder, &config->founder)) {
+        return EXIT_DONE;
+    }
+    if (records->n_members > 1 || !is_or_was_key_of(client, &key_id, &founder)) {
+        return client_fail(client, EXIT_FAILED,
+                           "pass that key id with --account, or name another file with --state",
+                           "%s belongs to the account of the key %s", config->path,
+                           hex_digest(&founder).text);
+    }
+    records->format = EC2_LOCAL_FORMAT;
+    records->is_in_doubt = true;
+    ec2_bytes_set(&records->founder, (struct view){0});
+    ec2_bytes_set(&records->version, (struct view){0});
+    return EXIT_DONE;
+}
+
+/* The credentials outlast a restart, so that a client's retry still works. */
+static void local_fields_set(const struct ec2_store_config *config, Tccp__Ec2Records *records)
+{
+    const struct digest seed = ec2_id_seed();
+
+    if (!*records->secret_key || config->renews_credentials) {
+        credentials_draw(records);
+    }
+    if (!*records->endpoint) {
+        ec2_string_set(&records->endpoint, hex_short(digest_view(&seed)).text);
+    }
+    ec2_string_set(&records->own_key, ec2_key_word(config->own_key).text);
+    if (records->founder.len == 0) {
+        ec2_records_claim(records, config->own_key);
+    }
+}
+
+enum exit_code ec2_store_open(const struct client_context *client,
+                              const struct ec2_store_config *config, struct ec2_store **ret_store)
 {
     OWN(ec2_records) Tccp__Ec2Records *records = NULL;
     struct ec2_store *store;
+    bool is_locked = false;
 
-    CLIENT_TRY(lock_take(client, path));
-    CLIENT_TRY(records_load(client, path, perimeter_id, &records));
+    CLIENT_TRY(lock_take(client, config->path, &is_locked));
+    CLIENT_TRY(records_load(client, config->path, &config->perimeter_id, &records));
+    if (!is_locked && (!config->may_only_read || records->founder.len == 0)) {
+        return client_fail(client, EXIT_FAILED, "use that one, or stop it first",
+                           "another tccp-ec2 is running with the state file %s", config->path);
+    }
+    CLIENT_TRY(account_follow(client, config, records));
+    local_fields_set(config, records);
     store = malloc(sizeof *store);
     ASSERT(store);
     *store = (struct ec2_store){.change_lock = PTHREAD_MUTEX_INITIALIZER,
                                 .snapshot_lock = PTHREAD_MUTEX_INITIALIZER};
-    memcpy(store->path, path, strlen(path) + 1);
+    if (is_locked) {
+        memcpy(store->path, config->path, strlen(config->path) + 1);
+    }
     snapshot_publish(store, TAKE(records));
     *ret_store = store;
     return EXIT_DONE;
@@ -120,7 +189,8 @@ void ec2_snapshot_release(struct ec2_snapshot *snapshot)
 struct ec2_change ec2_change_begin(struct ec2_store *store)
 {
     pthread_mutex_lock(&store->change_lock);
-    return (struct ec2_change){store, ec2_records_copy(store->current->records)};
+    return (struct ec2_change){store, store->current->records,
+                               ec2_records_copy(store->current->records)};
 }
 
 static enum status records_save(const struct ec2_store *store, const Tccp__Ec2Records *records,
@@ -134,16 +204,24 @@ static enum status records_save(const struct ec2_store *store, const Tccp__Ec2Re
                         "The endpoint holds at most %d resources, in %d MiB.", EC2_RECORD_COUNT_MAX,
                         EC2_RECORDS_SIZE_MAX >> 20);
     }
-    return file_replace(store->path, bytes_view(&bytes)) == STATUS_OK
+    return !*store->path || file_replace(store->path, bytes_view(&bytes)) == STATUS_OK
                ? STATUS_OK
                : ec2_fail(error, EC2_INTERNAL, "The endpoint cannot write %s: %s", store->path,
                           strerror(errno));
 }
 
-enum status ec2_change_commit(struct ec2_change *change, struct ec2_error *error)
+enum status ec2_change_save(struct ec2_change *change, struct ec2_error *error)
 {
-    const enum status status = records_save(change->store, change->records, error);
+    enum status status = records_save(change->store, change->records, error);
 
+    /* The coordinator has this version, so the change has happened whatever the file says. */
+    if (status != STATUS_OK && change->former->founder.len > 0 &&
+        !view_equal(protobuf_view(change->records->version),
+                    protobuf_view(change->former->version))) {
+        log_event(LOG_WARNING, "state-not-saved", "detail=\"%s\"", error->message);
+        *error = (struct ec2_error){.code = ""};
+        status = STATUS_OK;
+    }
     if (status == STATUS_OK) {
         snapshot_publish(change->store, TAKE(change->records));
     }

@@ -12,6 +12,16 @@ void ec2_error_set(struct ec2_error *error, const char *code, const char *format
     }
 }
 
+bool ec2_error_take_conflict(struct ec2_error *error)
+{
+    const bool is_conflict = error->is_conflict;
+
+    if (is_conflict) {
+        *error = (struct ec2_error){.code = ""};
+    }
+    return is_conflict;
+}
+
 bool ec2_error_is_transient(const struct ec2_error *error)
 {
     return ec2_error_http_status(error) >= 500;

@@ -15,6 +15,8 @@
 struct ec2_error {
     char code[64];
     char message[2048];
+    bool is_conflict; /* Another endpoint has changed the records, so the work is to be done again.
+                       */
 };
 
 /* Records an error unless there is one already, because the first is the cause of the others. */
@@ -23,6 +25,8 @@ void ec2_error_set(struct ec2_error *error, const char *code, const char *format
 /* The same as an expression with the value STATUS_REFUSED. */
 #define ec2_fail(...) (ec2_error_set(__VA_ARGS__), STATUS_REFUSED)
 
+/* Returns whether it is a conflict, and then clears it. */
+bool ec2_error_take_conflict(struct ec2_error *error);
 /* Whether the same request may succeed later. Clients repeat it by themselves. */
 bool ec2_error_is_transient(const struct ec2_error *error);
 unsigned ec2_error_http_status(const struct ec2_error *error);

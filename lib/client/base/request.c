@@ -62,6 +62,7 @@ static const struct {
     {REQUEST(CONSOLE), RESPONSE(CONSOLE)},
     {REQUEST(SHARE_WATCH), RESPONSE(SHARE_WAITING)},
     {REQUEST(SHARE_QUOTE), RESPONSE(SHARE_QUOTED)},
+    {REQUEST(TEAM_DOCUMENT_GET), RESPONSE(TEAM_DOCUMENT)},
 };
 
 Tccp__AdminRequest *admin_request_init(Tccp__AdminRequest *request, const char *field)

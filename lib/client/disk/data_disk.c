@@ -184,7 +184,7 @@ static enum exit_code storage_check(const struct client_context *client, const c
 }
 
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
-                                  const char *word, bool accepts_rollback,
+                                  const char *word, struct attach_options options,
                                   struct attach_result *attachment)
 {
     const struct client_context *client = session_context(session);
@@ -198,7 +198,8 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     struct refusal refusal = {0};
     enum status status;
 
-    attach.accept_rollback = accepts_rollback;
+    attach.accept_rollback = options.accepts_rollback;
+    job.key.accepts_other_first_owner = options.accepts_other_first_owner;
     CLIENT_TRY(job_begin(&job, goal.what));
     CLIENT_TRY(disk_look_up(session, word, job.vm.status, &disks, &disk));
     (void)snprintf(attachment->name, sizeof attachment->name, "%s", disk->name);

@@ -33,11 +33,18 @@ void attach_result_warn(const struct client_context *client, const struct vm_tar
 void attach_result_free(struct attach_result *attachment);
 DEFINE_OWN_VALUE(attach_result, attach_result_free)
 
+struct attach_options {
+    bool accepts_rollback;
+    /* The caller knows that the VM and the disk belong to one team. The disk then counts for the
+     * VM's first owner. */
+    bool accepts_other_first_owner;
+};
+
 /* These first wait for a start or a stop that is in progress. `word` is the disk's name or id. */
 enum exit_code client_disk_add(struct client_session *session, const struct vm_target *target,
                                const char *name, uint64_t size, struct attach_result *attachment);
 enum exit_code client_disk_attach(struct client_session *session, const struct vm_target *target,
-                                  const char *word, bool accepts_rollback,
+                                  const char *word, struct attach_options options,
                                   struct attach_result *attachment);
 /* A running guest has grace_ms to release the disk, and this always waits for the outcome. With 0,
  * a running VM is refused. */

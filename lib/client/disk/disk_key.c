@@ -135,7 +135,8 @@ enum status disk_key_open(const struct owned_vm *vm, const Tccp__LastingDisk *di
     key->stranger = stranger_of(key, of_vm);
     /* Whoever made either may have left since. Both have then been made in one account. */
     if (of_vm->number > 0 || of_disk->number > 0) {
-        return view_equal(protobuf_view(disk->customer), protobuf_view(vm->status->customer))
+        return key->accepts_other_first_owner || view_equal(protobuf_view(disk->customer),
+                                                            protobuf_view(vm->status->customer))
                    ? STATUS_OK
                    : refuse(refusal, REFUSAL_NOT_AUTHORIZED,
                             "the disk %s and %s have different first owners", key->name, vm->name);

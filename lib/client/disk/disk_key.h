@@ -18,6 +18,7 @@ struct disk_key {
     struct bytes owner_list;  /* of one that was made here, if its VM has a list */
     struct owner_list owners; /* of one that was listed; it points into the listing */
     bool needs_share;         /* from its deed */
+    bool accepts_other_first_owner;              /* as in struct attach_options */
     bool accepts_other_owners, has_other_owners; /* as in struct owned_vm */
 };
 void disk_key_free(struct disk_key *key);

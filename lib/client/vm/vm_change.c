@@ -337,7 +337,8 @@ static bool has_its_rules(const Tccp__VmStatus *vm)
 }
 
 enum exit_code client_vm_allow(struct client_session *session, const struct vm_target *target,
-                               const struct firewall *firewall, struct vm_result *result)
+                               const struct firewall *firewall, const struct firewall_basis *basis,
+                               struct vm_result *result)
 {
     const struct vm_wait wait = {
         .until = "has the rules", .is_over = has_its_rules, .takes_end = true};
@@ -347,6 +348,10 @@ enum exit_code client_vm_allow(struct client_session *session, const struct vm_t
     struct firewall_text rules = firewall_show(firewall);
 
     allow.allow = rules.text;
+    if (basis) {
+        allow.team = basis->team;
+        allow.team_version = basis->version;
+    }
     CLIENT_TRY(vm_target_find(session, target, result));
     CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     return vm_target_await(session, target, result, wait);

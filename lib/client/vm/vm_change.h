@@ -44,9 +44,14 @@ enum exit_code client_vm_resume(struct client_session *session, const struct vm_
                                 const struct start_options *options, uint32_t grace_s,
                                 struct vm_result *result);
 
-/* Replaces all inbound rules. */
+/* The version of a team's document from which rules were derived. */
+struct firewall_basis {
+    ProtobufCBinaryData team, version;
+};
+/* Replaces all inbound rules, unless their basis is outdated. The basis may be NULL. */
 enum exit_code client_vm_allow(struct client_session *session, const struct vm_target *target,
-                               const struct firewall *firewall, struct vm_result *result);
+                               const struct firewall *firewall, const struct firewall_basis *basis,
+                               struct vm_result *result);
 /* The VM must be stopped. A value of 0 stays unchanged. */
 enum exit_code client_vm_resize(struct client_session *session, const struct vm_target *target,
                                 uint32_t vcpu_count, uint64_t memory_size,

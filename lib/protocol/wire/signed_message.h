@@ -25,6 +25,7 @@
     X(KEY_REPLACEMENT, "tccp-key-replacement", "consent of the new key")   /* the new key */       \
     X(DISK_DEED, "tccp-disk-deed", "key grant of a disk")                  /* its maker */         \
     X(VM_LABELS, "tccp-vm-labels", "labels of a VM")                       /* an owner */          \
+    X(EC2_RECORDS, "tccp-ec2-records", "EC2 records")                      /* a team's member */   \
     X(LAUNCH_ORDER, "tccp-launch-order", "launch order")                   /* tc_sign */           \
     X(RUN_GRANT, "tccp-run-grant", "run grant")                            /* tc_sign */           \
     X(DISK_LABEL, "tccp-disk-label", "label of a disk")                    /* tc_sign */           \

@@ -84,6 +84,7 @@
     X(POLICY_CHANGED, "policy-changed", RESTS_GENERATION, BY_CUSTOMER)                             \
     X(OWNERS_CHANGED, "owners-changed", 0, BY_CUSTOMER)                                            \
     X(KEY_REPLACED, "key-replaced", 0, BY_CUSTOMER)                                                \
+    X(TEAM_DOCUMENT_SET, "team-document-set", 0, BY_CUSTOMER)                                      \
     X(VM_LABELED, "vm-labeled", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_REKEYED, "vm-rekeyed", RESTS_GENERATION, BY_CUSTOMER)                                     \
     X(VM_RESIZED, "vm-resized", RESTS_GENERATION, BY_CUSTOMER)                                     \
@@ -622,6 +623,12 @@ struct command {
         } network_removed;
         struct quota quota; /* QUOTA_SET, QUOTA_REMOVED */
         struct {
+            struct digest founder, replaces;
+            unsigned member_count;
+            struct digest members[CORE_TEAM_MEMBER_COUNT_MAX];
+            struct view content;
+        } team_document;
+        struct {
             struct core_name node;
             struct tpm_name ek_name, ak_name;
             struct view tk_sign; /* SubjectPublicKeyInfo */
@@ -684,35 +691,36 @@ struct command {
             char detail[CORE_DETAIL_LENGTH_MAX + 1]; /* STOPPED, MIGRATION, ..._FAILED */
             struct digest source_nonce, destination_nonce; /* MIGRATION_AUTHORIZED */
             uint64_t lifetime_ms;
-            uint64_t node, start_generation; /* VM_LOCATED; the second also with `rescue` */
-            struct view rescue;              /* RESTART_AUTHORIZED */
-            struct digest rescue_image;      /* likewise */
-            bool accepts_rollback;           /* RESTART_AUTHORIZED, DISK_ATTACHED */
-            struct vm_hardware hardware;     /* VM_LOCATED */
-            uint64_t grace_ms;               /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
-            uint64_t reboot_number;          /* VM_REBOOTED, VM_NUMBERS_RECALLED */
-            uint64_t allow_number;           /* VM_NUMBERS_RECALLED */
-            struct recalled_run run;         /* VM_RUN_RECALLED */
-            uint64_t saved_generation;       /* VM_STOPPED, VM_MEMORY_FOUND */
-            bool resumes_by_itself;          /* VM_SUSPEND_REQUESTED */
-            uint64_t notice_s;               /* SHUTDOWN_ANNOUNCED, with grace_ms */
-            struct view cpu;                 /* VM_CPU_REPORTED */
-            struct view last_words;          /* VM_STOPPED */
-            struct firewall_text allow;      /* VM_ALLOWED */
-            struct view labels;              /* VM_LABELED */
-            uint64_t labels_number;          /* VM_LABELED */
-            uint32_t rekey_step;             /* VM_REKEYED, with grace_ms and keeps_files */
-            struct digest successor;         /* VM_REKEYED */
-            struct view origin, heritage;    /* VM_REKEYED */
-            uint32_t vcpu_count;             /* VM_RESIZED; 0: as it is */
-            uint64_t memory_size;            /* VM_RESIZED; likewise */
-            struct disk_state disk;          /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
-            struct disk_state found;         /* DISK_ACCEPTED; closed: VM_STOPPED */
-            struct disk_refusal refused;     /* VM_STOPPED */
-            uint64_t move_number;            /* DISKS_MOVED_TO_POOL */
-            uint64_t disk_size;              /* DISK_RESIZED, DISK_ADDED; bytes */
-            struct core_name snapshot;       /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */
-            uint64_t snapshot_number;        /* SNAPSHOT_ASSIGNED, _TAKEN, _FAILED; DISK_TIDIED */
+            uint64_t node, start_generation;  /* VM_LOCATED; the second also with `rescue` */
+            struct view rescue;               /* RESTART_AUTHORIZED */
+            struct digest rescue_image;       /* likewise */
+            bool accepts_rollback;            /* RESTART_AUTHORIZED, DISK_ATTACHED */
+            struct vm_hardware hardware;      /* VM_LOCATED */
+            uint64_t grace_ms;                /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
+            uint64_t reboot_number;           /* VM_REBOOTED, VM_NUMBERS_RECALLED */
+            uint64_t allow_number;            /* VM_NUMBERS_RECALLED */
+            struct recalled_run run;          /* VM_RUN_RECALLED */
+            uint64_t saved_generation;        /* VM_STOPPED, VM_MEMORY_FOUND */
+            bool resumes_by_itself;           /* VM_SUSPEND_REQUESTED */
+            uint64_t notice_s;                /* SHUTDOWN_ANNOUNCED, with grace_ms */
+            struct view cpu;                  /* VM_CPU_REPORTED */
+            struct view last_words;           /* VM_STOPPED */
+            struct firewall_text allow;       /* VM_ALLOWED */
+            struct digest team, team_version; /* VM_ALLOWED */
+            struct view labels;               /* VM_LABELED */
+            uint64_t labels_number;           /* VM_LABELED */
+            uint32_t rekey_step;              /* VM_REKEYED, with grace_ms and keeps_files */
+            struct digest successor;          /* VM_REKEYED */
+            struct view origin, heritage;     /* VM_REKEYED */
+            uint32_t vcpu_count;              /* VM_RESIZED; 0: as it is */
+            uint64_t memory_size;             /* VM_RESIZED; likewise */
+            struct disk_state disk;           /* DISKS_OPENED; closed: VM_STOPPED, SNAPSHOT_TAKEN */
+            struct disk_state found;          /* DISK_ACCEPTED; closed: VM_STOPPED */
+            struct disk_refusal refused;      /* VM_STOPPED */
+            uint64_t move_number;             /* DISKS_MOVED_TO_POOL */
+            uint64_t disk_size;               /* DISK_RESIZED, DISK_ADDED; bytes */
+            struct core_name snapshot;        /* SNAPSHOT_REQUESTED, _DELETED, _RESTORED */
+            uint64_t snapshot_number;         /* SNAPSHOT_ASSIGNED, _TAKEN, _FAILED; DISK_TIDIED */
             /* The second disk that is meant, by VM_STOPPED with `found`; zero: the first. */
             struct digest disk_id;
             uint64_t disk_generation;          /* DISKS_OPENED, ATTACH_FAILED, SECOND_DISK_ERASED */

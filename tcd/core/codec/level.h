@@ -77,6 +77,7 @@ enum {
     LEVEL_RETRIES = 9,        /* an automatic restart that has failed is tried again */
     LEVEL_PRIVATE_NETWORKS = 9, /* VMs join private networks */
     LEVEL_DEDICATED = 9,        /* nodes are reserved for one customer */
+    LEVEL_TEAM_DOCUMENTS = 9,   /* EC2 endpoints share their records, and their teams' disks */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

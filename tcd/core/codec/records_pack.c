@@ -148,6 +148,14 @@ struct bytes record_of_quota(const struct quota *quota)
     return PACK(QUOTA, quota, message_of(quota_layout(), quota, &draft));
 }
 
+struct bytes record_of_team_document(const struct team_document *document)
+{
+    OWN(draft) struct draft draft = {0};
+
+    return PACK(TEAM_DOCUMENT, team_document,
+                message_of(team_document_record_layout(), document, &draft));
+}
+
 struct bytes record_of_vm(const struct vm *vm, bool with_request)
 {
     OWN(draft) struct draft draft = {0};

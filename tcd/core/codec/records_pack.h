@@ -17,6 +17,8 @@ struct bytes record_of_session(const struct session *session);
 struct bytes record_of_seen(const struct registry *registry);
 struct bytes record_of_network(const struct network *network);
 struct bytes record_of_quota(const struct quota *quota);
+struct team_document;
+struct bytes record_of_team_document(const struct team_document *document);
 /* Without the request, which never changes and may be large, where only the digest is wanted. */
 struct bytes record_of_vm(const struct vm *vm, bool with_request);
 struct bytes record_of_second_disk(const struct disk *disk);

@@ -20,6 +20,7 @@
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/tenant/sessions.h"
+#include "tcd/core/tenant/team_documents.h"
 #include "tcd/core/tenant/users.h"
 #include "tcd/core/vm/cpus.h"
 #include "tcd/core/vm/labels.h"
@@ -309,6 +310,23 @@ static enum status restore_quota(struct registry *registry, const Tccp__Log__Quo
     return STATUS_OK;
 }
 
+static enum status restore_team_document(struct registry *registry,
+                                         const Tccp__Log__TeamDocumentRecord *message)
+{
+    OWN(team_document) struct team_document *document = calloc(1, sizeof *document);
+
+    if (!document) {
+        return STATUS_NO_MEMORY;
+    }
+    TRY(layout_read(team_document_record_layout(), &message->base, document));
+    if (table_find(&registry->team_documents, &document->founder) ||
+        registry->team_documents.count >= CORE_USER_COUNT_MAX) {
+        return STATUS_MALFORMED;
+    }
+    team_document_insert(registry, TAKE(document));
+    return STATUS_OK;
+}
+
 /* Nowhere, or on a node that is known, under a registration that was given. */
 static bool place_is_known(const struct registry *registry, const struct vm_place *place)
 {
@@ -489,6 +507,8 @@ enum status record_restore(struct registry *registry, const Tccp__Log__SnapshotR
         return restore_network(registry, record->network);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_QUOTA:
         return restore_quota(registry, record->quota);
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_TEAM_DOCUMENT:
+        return restore_team_document(registry, record->team_document);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
         return restore_vm(registry, record->vm);
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:

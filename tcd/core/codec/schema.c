@@ -10,6 +10,7 @@
 #include "lib/protocol/disk/second_disk_order.h"
 #include "tcd/core/codec/layout_rows.h"
 #include "tcd/core/tenant/sessions.h"
+#include "tcd/core/tenant/team_documents.h"
 
 static const uint32_t user_roles[] = {
     [USER_OPERATOR] = TCCP__LOG__USER_ROLE__USER_ROLE_OPERATOR,
@@ -277,6 +278,11 @@ static LAYOUT(network_settings, struct network_settings,
 static LAYOUT(quota_limit, struct quota_limit,
     VALUE(set, is_set),
     VALUE(most, most));
+
+LAYOUT(team_document_record, struct team_document,
+    DIGEST(founder, founder),
+    DIGEST_LIST(members, members, member_count),
+    BYTES(content, content, 1, CORE_TEAM_DOCUMENT_SIZE_MAX));
 
 LAYOUT(quota, struct quota,
     OPTIONAL_DIGEST(customer, customer),
@@ -699,7 +705,14 @@ BODY(VM_REBOOTED, vm_rebooted,
     VALUE(number, vm.reboot_number));
 BODY(VM_ALLOWED, vm_allowed,
     DIGEST(vm, vm.vm),
-    NONEMPTY_TEXT(allow, vm.allow.text));
+    NONEMPTY_TEXT(allow, vm.allow.text),
+    OPTIONAL_DIGEST(team, vm.team),
+    OPTIONAL_DIGEST(team_version, vm.team_version));
+BODY(TEAM_DOCUMENT_SET, team_document_set,
+    DIGEST(founder, team_document.founder),
+    DIGEST_LIST(members, team_document.members, team_document.member_count),
+    VIEW(content, team_document.content, 1, CORE_TEAM_DOCUMENT_SIZE_MAX),
+    OPTIONAL_DIGEST(replaces, team_document.replaces));
 BODY(POLICY_CHANGED, policy_changed,
     DIGEST(vm, policy_changed.vm),
     VALUE(number, policy_changed.number),

@@ -29,5 +29,6 @@ const struct layout *vm_record_layout(void);
 const struct layout *second_disk_record_layout(void);
 const struct layout *network_record_layout(void);
 const struct layout *quota_layout(void);
+const struct layout *team_document_record_layout(void);
 
 #endif

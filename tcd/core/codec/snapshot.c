@@ -116,6 +116,7 @@ static void add_records(struct sink *sink, const struct registry *registry,
     add(sink, record_of_seen(registry));
     ADD_ALL(&registry->networks, network, record_of_network(record));
     ADD_ALL(&registry->quotas, quota, record_of_quota(record));
+    ADD_ALL(&registry->team_documents, team_document, record_of_team_document(record));
     ADD_ALL(&registry->vms, vm, record_of_vm(record, true));
     ADD_ALL(&registry->second_disks, disk, record_of_second_disk(record));
     add_references(sink, &registry->references, snapshot);
@@ -200,6 +201,7 @@ enum {
     PLACE_SEEN,
     PLACE_NETWORK,
     PLACE_QUOTA,
+    PLACE_TEAM_DOCUMENT,
     PLACE_VM,
     PLACE_SECOND_DISK,
     PLACE_DATA,
@@ -222,6 +224,8 @@ static unsigned place_of(const Tccp__Log__SnapshotRecord *record)
         return PLACE_NETWORK;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_QUOTA:
         return PLACE_QUOTA;
+    case TCCP__LOG__SNAPSHOT_RECORD__KIND_TEAM_DOCUMENT:
+        return PLACE_TEAM_DOCUMENT;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_VM:
         return PLACE_VM;
     case TCCP__LOG__SNAPSHOT_RECORD__KIND_SECOND_DISK:

@@ -201,7 +201,7 @@ static bool may_attach(const struct registry *registry, const struct vm *vm,
                        const struct disk *disk, const struct disk_attachment *attachment)
 {
     return disk && is_untouched(registry, disk) && attachment->writer >= disk->state.writer &&
-           digest_equal(&disk->customer, &vm->customer) &&
+           second_disk_may_count_for(registry, disk, vm) &&
            strcmp(disk->storage, vm->disk.storage) == 0 &&
            !second_disks_have_slot(vm, attachment->slot) &&
            !second_disks_have_name(vm, disk->name.text);

@@ -14,6 +14,7 @@
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/rollback_marks.h"
 #include "tcd/core/vm/vms.h"
 
@@ -103,9 +104,23 @@ bool vm_keys_are_strict(const struct vm *vm)
     return vm->disk.is_strict;
 }
 
+bool second_disk_may_count_for(const struct registry *registry, const struct disk *disk,
+                               const struct vm *vm)
+{
+    /* Without a list, a disk's owners follow from its first owner, and would change with it. */
+    return digest_equal(&disk->customer, &vm->customer) ||
+           (registry_level(registry) >= LEVEL_TEAM_DOCUMENTS && disk->owners.table.size > 0 &&
+            !registry_second_disk_by_name(registry, &vm->customer, disk->name.text));
+}
+
 static void attach_in_slot(struct registry *registry, struct disk *disk, struct vm *vm,
                            uint32_t slot, struct view key_box)
 {
+    if (!digest_equal(&disk->customer, &vm->customer)) {
+        disk_uncount(registry, disk);
+        disk->customer = vm->customer;
+        disk_count(registry, disk);
+    }
     disk->slot = slot;
     disk->destination = 0;
     second_disks_enlist(vm, disk);
@@ -318,9 +333,15 @@ static enum refusal_code check_detached(struct registry *registry, const struct 
 static enum refusal_code check_fit(struct registry *registry, const struct disk *disk,
                                    const struct vm *vm, bool may_move)
 {
-    if (!digest_equal(&disk->customer, &vm->customer)) {
+    struct refusal refusal;
+
+    if (!second_disk_may_count_for(registry, disk, vm)) {
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "the disk and the VM count for different customers");
+    }
+    if (!digest_equal(&disk->customer, &vm->customer) &&
+        quota_check_growth(registry, vm, disk_quota_size(disk), &refusal) != STATUS_OK) {
+        return state_refuse_as(registry, &refusal);
     }
     if (!disks_lie_together(disk, &vm->disk) &&
         !(may_move && disk_is_local(disk) && vm_disk_is_local(vm))) {

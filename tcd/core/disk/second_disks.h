@@ -63,6 +63,10 @@ void second_disks_purge(struct registry *registry, uint64_t horizon_s);
 void second_disk_detach_and_note(struct registry *registry, struct disk *disk, const char *detail);
 /* Detaches it, with an audit leaf of its own. */
 void second_disk_detach_as_effect(struct registry *registry, struct disk *disk, const char *detail);
+/* An attached disk counts for its VM's first owner. Returns whether this one does, or can begin to.
+ */
+bool second_disk_may_count_for(const struct registry *registry, const struct disk *disk,
+                               const struct vm *vm);
 /* The label (disk_labels.h) is of a data disk that the state lacks, and has room for. */
 bool second_disk_may_reappear(const struct registry *registry, const struct disk_label *label);
 /* Makes its record, detached. A local one lies on this node. */

@@ -5,6 +5,7 @@
 #include "tcd/core/net/networks.h"
 #include "tcd/core/tenant/accounts.h"
 #include "tcd/core/tenant/ownership.h"
+#include "tcd/core/tenant/team_documents.h"
 #include "tcd/core/vm/vms.h"
 
 #include <stdlib.h>
@@ -158,6 +159,10 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
 
     if (!vm_has_setup(vm)) {
         return refuse_first_version(registry, "has no network card");
+    }
+    if (!digest_is_zero(&command->vm.team)) {
+        TRY_VERDICT(
+            team_document_check_version(registry, &command->vm.team, &command->vm.team_version));
     }
     guest_set_allow(&vm->guest, &command->vm.allow);
     if (registry_level(registry) >= LEVEL_FORGOTTEN_RUNS) {

@@ -10,7 +10,7 @@
 #include "tcd/core/vm/suspension.h"
 
 /* A handover begins an era too, but leaves `lost` alone, because it loses nothing. */
-static uint64_t present_mark(const struct registry *registry)
+uint64_t rollback_present_mark(const struct registry *registry)
 {
     const struct perimeter *perimeter = registry_perimeter(registry);
 
@@ -21,7 +21,7 @@ uint64_t rollback_suspected_s(const struct registry *registry, const struct disk
 {
     const struct perimeter *perimeter = registry_perimeter(registry);
 
-    if (disk->marks.made >= present_mark(registry)) {
+    if (disk->marks.made >= rollback_present_mark(registry)) {
         return 0;
     }
     /* The operator may set the date, and 0 would mean that nothing has happened. */
@@ -31,7 +31,7 @@ uint64_t rollback_suspected_s(const struct registry *registry, const struct disk
 void rollback_mark_new(const struct registry *registry, struct disk *disk)
 {
     if (registry_level(registry) >= LEVEL_ROLLBACK_MARKS) {
-        disk->marks.made = disk->marks.accepted = present_mark(registry);
+        disk->marks.made = disk->marks.accepted = rollback_present_mark(registry);
     }
 }
 
@@ -44,7 +44,7 @@ void rollback_mark_attached(struct vm *vm, const struct disk *disk)
 
 static bool disk_needs_consent(const struct registry *registry, const struct disk *disk)
 {
-    return registry_is_strict(registry) && disk->marks.accepted < present_mark(registry);
+    return registry_is_strict(registry) && disk->marks.accepted < rollback_present_mark(registry);
 }
 
 bool rollback_needs_consent(const struct registry *registry, const struct vm *vm)
@@ -88,7 +88,7 @@ enum refusal_code rollback_check_attach(struct registry *registry, const struct 
 void rollback_accept_disk(const struct registry *registry, struct disk *disk)
 {
     if (registry_level(registry) >= LEVEL_ROLLBACK_MARKS) {
-        disk->marks.accepted = present_mark(registry);
+        disk->marks.accepted = rollback_present_mark(registry);
     }
 }
 

@@ -17,6 +17,7 @@
 
 #include "tcd/core/registry.h"
 
+uint64_t rollback_present_mark(const struct registry *registry);
 /* Returns the time of the last rollback that may have affected the disk, or 0. For a boot disk,
  * the answer covers the whole VM. */
 uint64_t rollback_suspected_s(const struct registry *registry, const struct disk *disk);

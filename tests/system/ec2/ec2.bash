@@ -62,13 +62,34 @@ endpoint_is_gone() {
 # shellcheck disable=SC2120  # The tests pass options.
 endpoint_start() {
     eventually 30 ec2 -- endpoint_is_gone
-    process_start ec2 tccp-ec2 --images images --env ec2.env --state ec2.state --grace 1s --verbose "$@"
+    process_start ec2 "${endpoint_program:-tccp-ec2}" --images images --env ec2.env --state ec2.state --grace 1s \
+        --verbose "$@"
     eventually 30 ec2 -- curl -s --noproxy '*' -o /dev/null http://127.0.0.1:8773/
 }
 
 endpoint_kill() {
     process_signal ec2 -KILL
     process_end ec2
+}
+
+# member NAME COMMAND...: runs a command as that member of carol's account, with the endpoint of member_start.
+member() {
+    endpoint_env=$1.env TCCP_IDENTITY=$perimeter/$1.key XDG_STATE_HOME=$perimeter/$1.home "${@:2}"
+}
+
+member_admit() {
+    perimeter_tool user new "$1" --no-passphrase --out "$perimeter/$1.key"
+    perimeter_ctl user add "$1" --role customer --public-key "$1.key.pub"
+    member "$1" tccpctl user enroll --wait
+}
+
+# member_start NAME [OPTION...]
+member_start() {
+    eventually 30 "$1" -- flock --nonblock "$1.state.lock" true
+    rm -f "$1.env"
+    member "$1" process_start "$1" tccp-ec2 --images images --env "$1.env" --state "$1.state" --listen 127.0.0.1:0 \
+        --grace 1s --verbose "${@:2}"
+    eventually 30 "$1" -- test -s "$1.env"
 }
 
 # client COMMAND...: with nothing of this machine's settings but the endpoint's file, and with Debian's programs.
@@ -91,7 +112,7 @@ api() {
     done
     (
         # shellcheck source=/dev/null
-        . "$perimeter/ec2.env"
+        . "$perimeter/${endpoint_env:-ec2.env}"
         curl -sS --fail-with-body --max-time 120 --aws-sigv4 "aws:amz:$AWS_REGION:ec2" \
             --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" "${parameters[@]}" "$AWS_ENDPOINT_URL/"
     )

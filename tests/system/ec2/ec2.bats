@@ -7,6 +7,7 @@ load ec2
 
 setup_file() {
     ec2_cloud_begin 861000
+    mkdir team
 }
 
 page_answers() {
@@ -123,28 +124,71 @@ console_has() {
     [ "$(get keyName DescribeInstances "InstanceId.1=$(<web)")" = mine ]
 }
 
-@test "a lost state file is noticed, and --adopt rebuilds the instance from its VM" {
+@test "a fresh endpoint of the same key has all records, without the state file" {
     local volume
 
     volume=$(get volumeId CreateVolume Size=1)
     eventually 60 ec2 n1 n2 -- api AttachVolume "VolumeId=$volume" "InstanceId=$(<web)" Device=/dev/sdf
-    api AuthorizeSecurityGroupIngress GroupName=default IpProtocol=udp FromPort=0 ToPort=53 CidrIp=0.0.0.0/0
-    eventually 30 ec2 -- vm_has "$(<web)" '.labels | any(. == "/dev/sdf")'
+    api CreateTags "ResourceId.1=$volume" Tag.1.Key=use Tag.1.Value=hidden-from-the-operator
+    run ! grep -raq hidden-from-the-operator tc1
     endpoint_kill
     rm ec2.state
-    run -1 tccp-ec2 --images images --env ec2.env --state ec2.state
-    [[ $output == *--adopt* ]]
-    endpoint_start --adopt --grace 1h
-    becomes "$(<web)" running
-    [ "$(get keyName DescribeInstances Filter.1.Name=tag:Name Filter.1.Value.1=web)" = mine ]
-    [ "$(get device DescribeVolumes "VolumeId.1=$volume")" = /dev/sdf ]
-    vm_has "$(<web)" '.allow == "udp/1-53@0.0.0.0/0"'
-    api DetachVolume "VolumeId=$volume"
+    endpoint_start --grace 1h --team team
+    instance_is "$(<web)" running
+    [ "$(get keyName DescribeKeyPairs)" = mine ]
+    [ "$(get device DescribeVolumes Filter.1.Name=tag-key Filter.1.Value.1=use)" = /dev/sdf ]
+    echo "$volume" >volume
+}
+
+@test "a teammate's endpoint never says that the instance does not exist, and has it once he is a member" {
+    member_admit bob
+    tccpctl vm owner add "$(<web)" bob.key.pub --role admin
+    member_start bob
+    member bob fails_with UnauthorizedOperation DescribeInstances "InstanceId.1=$(<web)" | grep 'carol.*team add'
+    process_end bob
+    rm bob.state
+    cp carol.key.pub bob.key.pub team
+    run -1 member bob tccp-ec2 team list --account carol.key.pub --team team
+    [[ $output == *"is not a member"* ]]
+    tccp-ec2 team add bob.key.pub --team team --state ec2.state | grep team/bob.key.pub
+    run -1 member bob tccp-ec2 team list --account carol.key.pub
+    [[ $output == *"signed by the key"*--team* ]]
+    member_start bob --account carol.key.pub --team team
+    member bob instance_is "$(<web)" running
+    [ "$(member bob get keyName DescribeKeyPairs)" = mine ]
+}
+
+@test "the teammate launches the shared image, a group admits his instance, and her volume moves to it" {
+    local id address
+
+    api AuthorizeSecurityGroupIngress GroupName=default IpPermissions.1.IpProtocol=-1 \
+        IpPermissions.1.Groups.1.GroupName=default
+    id=$(member bob instance_run blank KeyName=mine)
+    becomes "$id" running
+    address=$(get privateIpAddress DescribeInstances "InstanceId.1=$id")
+    eventually 30 ec2 bob -- vm_has "$(<web)" ".allow | startswith(\"all@$address\")"
+    member bob api DetachVolume "VolumeId=$(<volume)"
     vm_has "$(<web)" '.state == "running" and .second_disks == []'
+    member bob api AttachVolume "VolumeId=$(<volume)" "InstanceId=$id" Device=/dev/sdf
+    eventually 60 bob -- member bob vm_has "$id" '(.second_disks | length) == 1'
+    process_end bob
+    api TerminateInstances "InstanceId.1=$id" Force=true
+    becomes "$id" terminated
+    vm_has "$(<web)" '.allow == "none"'
+    [ "$(get status DescribeVolumes "VolumeId.1=$(<volume)")" = available ]
+}
+
+@test "a removed member loses the records, the VMs and the disks" {
+    rm team/bob.key.pub
+    tccp-ec2 team remove bob.key.pub --team team --state ec2.state
+    run -1 member bob tccp-ec2 team list --account carol.key.pub --team team
+    [ "$(member bob tccpctl vm list -o json | jq length)" = 0 ]
+    [ "$(tccpctl vm owner list "$(<web)" -o json | grep -c bob)" = 0 ]
+    instance_is "$(<web)" running
 }
 
 @test "a termination lets the guest shut down, and keeps its disk for a rescue" {
     api TerminateInstances "InstanceId.1=$(<web)"
     becomes "$(<web)" terminated
-    eventually 30 n1 n2 -- kept_count_is 5
+    eventually 30 n1 n2 -- kept_count_is 6
 }

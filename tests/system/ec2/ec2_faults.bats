@@ -188,6 +188,30 @@ proof_has_failed() {
     mv current.env ec2.env
 }
 
+@test "two endpoints that change the records at once lose nothing, and launch once for a token" {
+    local i pids=() image
+
+    member_start carol
+    image=ImageId=$(image_id blank)
+    for i in {1..8}; do
+        api CreateSecurityGroup "GroupName=one-$i" GroupDescription=x >/dev/null &
+        pids+=($!)
+        member carol api CreateSecurityGroup "GroupName=other-$i" GroupDescription=x >/dev/null &
+        pids+=($!)
+    done
+    get instanceId RunInstances "$image" InstanceType=t2.nano ClientToken=both >one &
+    pids+=($!)
+    member carol get instanceId RunInstances "$image" InstanceType=t2.nano ClientToken=both >other
+    for i in "${pids[@]}"; do
+        wait "$i"
+    done
+    [ "$(get groupName DescribeSecurityGroups | wc -l)" = 17 ]
+    cmp one other
+    becomes "$(<one)" running
+    vm_count_is 1
+    process_end carol
+}
+
 @test "a VM that its policy holds is neither started nor stopped" {
     local id node
 

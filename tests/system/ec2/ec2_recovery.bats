@@ -27,23 +27,71 @@ setup_file() {
     becomes "$(<early)" running
 }
 
-@test "an instance that a recovery has forgotten is not launched again, and later rules come back" {
+port() {
+    api "${1}SecurityGroupIngress" GroupName=default IpProtocol=tcp "FromPort=$2" "ToPort=$2" CidrIp=0.0.0.0/0
+}
+
+ports_are() {
+    [ "$(get fromPort DescribeSecurityGroups | sort | xargs)" = "$1" ]
+}
+
+recover_from() {
+    wipe tc1
+    perimeter_start tc1
+    is_ordered tc1 "$1"
+    restores tc1
+}
+
+@test "after a recovery, no port opens until a member confirms, and an endpoint restores what it has seen" {
     local id
 
+    port Authorize 1
+    port Authorize 2
     perimeter_ctl cluster backup saved
     id=$(instance_run blank)
     becomes "$id" running
     api StopInstances "InstanceId.1=$id" Force=true
     becomes "$id" stopped
-    api AuthorizeSecurityGroupIngress GroupName=default IpProtocol=tcp FromPort=1 ToPort=1 CidrIp=0.0.0.0/0
-    wipe tc1
-    perimeter_start tc1
-    is_ordered tc1 saved
-    restores tc1
-    becomes "$(<early)" running
-    eventually 60 ec2 -- vm_has "$(<early)" '.allow == "tcp/1@0.0.0.0/0"'
+    port Revoke 1
+    endpoint_kill
+    recover_from saved
+    # A fresh endpoint knows only the backup, in which the revoked rule still stands.
+    member_start carol
+    eventually 90 carol -- member carol instance_is "$(<early)" running
+    member carol ports_are '1 2'
+    member carol fails_with PendingVerification RunInstances "ImageId=$(member carol image_id blank)"
+    run ! member carol port Authorize 3
+    [[ $output == *"tccp-ec2 confirm"* ]]
+    member carol port Revoke 2
+    endpoint_start
+    ports_are ''
+    member carol ports_are ''
+    eventually 60 ec2 -- vm_has "$(<early)" '.allow == "none"'
+    run -64 tccp-ec2 confirm --state ec2.state </dev/null
+    [[ $output == *"instance $id"* ]]
+    tccp-ec2 confirm --state ec2.state --yes
+    member carol port Authorize 3
+    vm_has "$(<early)" '.allow == "tcp/3@0.0.0.0/0"'
     instance_is "$id" stopped
     get code DescribeInstances "InstanceId.1=$id" | grep -x VmUnknown
     vm_count_is 1
+    process_end carol
     eventually 60 n1 n2 -- tccpctl vm rescue --from-nodes "$id" --image blank --out rescued
+}
+
+@test "after a key replacement, the old state file gives the new key an account" {
+    local id
+
+    id=$(<early)
+    endpoint_kill
+    member_admit next
+    tccpctl user replace-key next.key --yes
+    export TCCP_IDENTITY=$perimeter/next.key
+    tccpctl user enroll --wait
+    run -1 tccp-ec2 team list --state lost.state
+    [[ $output == *--state*--adopt* ]]
+    endpoint_start
+    ports_are 3
+    tccp-ec2 confirm --state ec2.state --yes
+    becomes "$id" running
 }

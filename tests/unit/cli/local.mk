@@ -78,8 +78,9 @@ tests_unit_cli_test_strict_rules_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_table_LDADD = $(LINK_CLI) $(LINK_TEST)
 tests_unit_cli_test_vm_console_text_LDADD = $(LINK_CLI) $(LINK_TEST)
 
-UNIT_EC2 = %D%/test_ec2_model %D%/test_ec2_wire
+UNIT_EC2 = %D%/test_ec2_account %D%/test_ec2_model %D%/test_ec2_wire
 check_PROGRAMS += $(UNIT_EC2)
 TESTS += $(UNIT_EC2)
+tests_unit_cli_test_ec2_account_LDADD = $(LINK_EC2) $(LINK_TEST)
 tests_unit_cli_test_ec2_model_LDADD = $(LINK_EC2) $(LINK_TEST)
 tests_unit_cli_test_ec2_wire_LDADD = $(LINK_EC2) $(LINK_TEST)

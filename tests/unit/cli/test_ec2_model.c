@@ -5,6 +5,7 @@
 #include "cli/ec2/model/labels.h"
 #include "cli/ec2/model/plan.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 
 static Tccp__Ec2Records *records;
 static Tccp__Ec2Record *record;
+static Tccp__CardStatus card = TCCP__CARD_STATUS__INIT, *cards[] = {&card};
 static Tccp__VmStatus vm;
 
 static Tccp__Ec2Record *group_join(const char *rules)
@@ -31,11 +33,12 @@ static int records_make(UNUSED void **state)
     Tccp__Ec2Records empty = TCCP__EC2_RECORDS__INIT;
     Tccp__Ec2Instance instance = TCCP__EC2_INSTANCE__INIT;
 
-    empty.format = EC2_RECORDS_FORMAT;
+    empty.format = EC2_LOCAL_FORMAT;
     records = ec2_records_copy(&empty);
     record = ec2_record_add(records, INSTANCE_ID, &instance.base, 1);
     tccp__vm_status__init(&vm);
     vm.generation = 2;
+    vm.cards = cards;
     return 0;
 }
 
@@ -139,6 +142,66 @@ TEST(a_firewall_that_a_recovery_has_left_partial_is_set_again)
     assert_int_equal(due("running", 1) & 1U << EC2_STEP_ALLOW, 0);
     vm.firewall_partial = true;
     assert_int_not_equal(due("running", 1) & 1U << EC2_STEP_ALLOW, 0);
+}
+
+static struct firewall_text firewall_due(void)
+{
+    struct firewall firewall;
+
+    return ec2_firewall_is_due(records, record, &vm, &firewall) ? firewall_show(&firewall)
+                                                                : (struct firewall_text){""};
+}
+
+TEST(records_in_doubt_launch_nothing_and_only_close_ports)
+{
+    records->is_in_doubt = true;
+    assert_int_equal(due(NULL, 1), 0);
+    vm_bind();
+    (void)group_join("tcp/22@10.0.0.0/8,tcp/80@10.0.0.0/8");
+    vm.n_cards = 1;
+    vm.allow = protobuf_string("tcp/22@10.0.0.0/8,tcp/443@10.0.0.0/8");
+    assert_string_equal(firewall_due().text, "");
+    ec2_strings_add(&records->n_touched_ids, &records->touched_ids, "sgr-00000000000000000");
+    assert_string_equal(firewall_due().text, "tcp/22@10.0.0.0/8");
+}
+
+TEST(a_member_concludes_nothing_from_a_vm_that_it_may_not_see)
+{
+    const struct view other = view_string("another member's key");
+
+    ec2_member_add(records, other);
+    ec2_string_set(&record->creator, ec2_key_word(other).text);
+    ec2_string_set(&record->worker, "another endpoint");
+    assert_int_equal(due(NULL, 1), 0);
+    assert_int_not_equal(due("running", 1) & 1U << EC2_STEP_BIND, 0);
+    vm_bind();
+    assert_int_not_equal(due("running", 1) & 1U << EC2_STEP_OWNERS, 0);
+    record->instance->terminates = true;
+    assert_int_equal(due(NULL, 1), 0);
+    assert_int_equal(due("deleted", 1), 1U << EC2_STEP_FINISH);
+}
+
+TEST(a_group_as_a_source_stands_for_the_addresses_of_its_live_instances)
+{
+    Tccp__Ec2Instance blank = TCCP__EC2_INSTANCE__INIT, *peer;
+    Tccp__Ec2Rule rule = TCCP__EC2_RULE__INIT;
+    struct ec2_error error = {.code = ""};
+
+    rule.group_id = rule.source_group_id = group_join("none")->id;
+    rule.protocol = protobuf_string("icmp");
+    (void)ec2_record_add(records, "sgr-00000000000000001", &rule.base, 1);
+    blank.network = protobuf_string("lan");
+    peer = ec2_record_add(records, "i-00000000000000001", &blank.base, 1)->instance;
+    ec2_strings_add(&peer->n_group_ids, &peer->group_ids, rule.group_id);
+    peer->address_count = FIREWALL_RULE_COUNT_MAX + 1;
+    assert_status(ec2_firewall_check(records, record, &error), STATUS_REFUSED);
+    ec2_strings_add(&peer->n_addresses, &peer->addresses, "10.0.0.7");
+    ec2_strings_add(&peer->n_addresses, &peer->addresses, "2001:db8::7");
+    vm.n_cards = 1;
+    vm.allow = protobuf_string("all");
+    assert_string_equal(firewall_due().text, "icmp@10.0.0.7/32");
+    peer->terminates = true;
+    assert_string_equal(firewall_due().text, "none");
 }
 
 TEST(a_tag_cannot_take_the_place_of_the_endpoints_own_labels)

@@ -32,6 +32,7 @@ UNIT_CORE = \
 	tests/unit/tcd/core/test_rescue_run \
 	tests/unit/tcd/core/test_private_networks \
 	tests/unit/tcd/core/test_dedication \
+	tests/unit/tcd/core/test_team_documents \
 	tests/unit/tcd/core/test_spread \
 	tests/unit/tcd/core/test_strict_mode \
 	tests/unit/tcd/core/test_health \
@@ -81,6 +82,7 @@ tests_unit_tcd_core_test_rekeys_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_rescue_run_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_private_networks_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_dedication_LDADD = $(LINK_CORE_TEST)
+tests_unit_tcd_core_test_team_documents_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_spread_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_strict_mode_LDADD = $(LINK_CORE_TEST)
 tests_unit_tcd_core_test_guests_LDADD = $(LINK_CORE_TEST)

@@ -56,6 +56,7 @@ static const char *const rests_of[COMMAND_KIND_COUNT] = {
     [COMMAND_POLICY_CHANGED] = "generation",
     [COMMAND_OWNERS_CHANGED] = "",
     [COMMAND_KEY_REPLACED] = "",
+    [COMMAND_TEAM_DOCUMENT_SET] = "",
     [COMMAND_VM_RESIZED] = "generation",
     [COMMAND_SHUTDOWN_ANNOUNCED] = "generation",
     [COMMAND_SHUTDOWN_CANCELLED] = "generation",
@@ -658,6 +659,11 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         fixture_add_guests(fixture);
         command.actor = fixture_key_id(FIXTURE_ALICE);
         command.key_replaced.new_key = fixture_key_id(FIXTURE_BOB);
+        break;
+    case COMMAND_TEAM_DOCUMENT_SET:
+        fixture_add_guests(fixture);
+        command.actor = command.team_document.founder = fixture_key_id(FIXTURE_ALICE);
+        command.team_document.content = view_string("records");
         break;
     case COMMAND_VM_LABELED:
         fixture_add_guests(fixture);
