@@ -278,6 +278,7 @@ cli_libec2_a_SOURCES = \
 	%D%/ec2/actions/catalog.c %D%/ec2/actions/catalog.h \
 	%D%/ec2/actions/group_rules.c %D%/ec2/actions/group_rules.h \
 	%D%/ec2/actions/groups.c %D%/ec2/actions/groups.h \
+	%D%/ec2/actions/images.c %D%/ec2/actions/images.h \
 	%D%/ec2/actions/instance_attributes.c %D%/ec2/actions/instance_attributes.h \
 	%D%/ec2/actions/instance_power.c %D%/ec2/actions/instance_power.h \
 	%D%/ec2/actions/instances.c %D%/ec2/actions/instances.h \

@@ -3,6 +3,7 @@
 #include "cli/ec2/actions/catalog.h"
 #include "cli/ec2/actions/group_rules.h"
 #include "cli/ec2/actions/groups.h"
+#include "cli/ec2/actions/images.h"
 #include "cli/ec2/actions/instance_attributes.h"
 #include "cli/ec2/actions/instance_power.h"
 #include "cli/ec2/actions/instances.h"

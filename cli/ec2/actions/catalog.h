@@ -1,4 +1,4 @@
-/* The images, instance types, subnets, and what is constant. */
+/* The instance types, subnets, and what is constant. */
 #ifndef TCCP_CLI_EC2_CATALOG_H
 #define TCCP_CLI_EC2_CATALOG_H
 
@@ -6,7 +6,6 @@
 
 enum status ec2_describe_addresses(struct ec2_call *call);
 enum status ec2_describe_availability_zones(struct ec2_call *call);
-enum status ec2_describe_images(struct ec2_call *call);
 enum status ec2_describe_instance_types(struct ec2_call *call);
 enum status ec2_describe_regions(struct ec2_call *call);
 enum status ec2_describe_subnets(struct ec2_call *call);
