@@ -179,14 +179,14 @@ static void record_print(const Tccp__Ec2Records *records, const Tccp__Ec2Record 
 }
 
 /* The commit fails if anything has changed since the records were shown. */
-static enum status records_confirm(struct ec2_cloud *cloud, const struct ec2_team_keys *keys)
+static enum exit_code records_confirm(struct ec2_cloud *cloud, const struct ec2_team_keys *keys)
 {
     OWN(ec2_change) struct ec2_change change = ec2_change_begin(cloud->site->store);
     const Tccp__Ec2Records *records = change.records;
 
     if (!records->is_in_doubt) {
         (void)printf("The account's records need no confirmation.\n");
-        return STATUS_OK;
+        return EXIT_DONE;
     }
     (void)printf("These records may lack recent changes. An endpoint that has seen later ones "
                  "restores them,\nso start your teammates' endpoints first. Revoke or delete "
@@ -196,46 +196,47 @@ static enum status records_confirm(struct ec2_cloud *cloud, const struct ec2_tea
         record_print(records, records->records[i]);
     }
     (void)fflush(stdout);
-    TRY(ec2_cloud_check(cloud,
-                        confirm(ec2_cloud_cli(cloud), "Open these ports, and use these keys")));
+    CLI_TRY(confirm(&cloud->site->cli, "Open these ports, and use these keys"));
     ec2_history_confirm(change.records, now_s());
     session_begin_anew(cloud->session);
-    TRY(ec2_change_commit(&change, cloud, EC2_BY_USER));
+    if (ec2_change_commit(&change, cloud, EC2_BY_USER) != STATUS_OK) {
+        return ec2_error_report(cloud->site, cloud->error);
+    }
     (void)printf("\nThe records are confirmed.\n");
-    return STATUS_OK;
+    return EXIT_DONE;
 }
 
-static enum status command_run(struct ec2_cloud *cloud, const struct ec2_options *options)
+static enum status sharing_check(const struct ec2_site *site, struct ec2_error *error)
 {
-    OWN(ec2_team_keys) struct ec2_team_keys keys = {0};
-    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
-    bool is_shared;
+    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(site->store);
 
-    TRY(ec2_cloud_check(cloud,
-                        ec2_team_keys_load(cloud->site, &ec2_cloud_cli(cloud)->client, &keys)));
-    TRY(ec2_account_refresh(cloud));
-    snapshot = ec2_snapshot_take(cloud->site->store);
-    is_shared = snapshot->records->founder.len > 0;
-    if (options->command == EC2_COMMAND_CONFIRM) {
-        return records_confirm(cloud, &keys);
-    }
-    if (!is_shared) {
-        return ec2_fail(cloud->error, "IncorrectState",
-                        "Only this state file has the account's records. Sharing them needs "
-                        "command level 9, and records of less than 896 KiB.");
-    }
-    TRY(options->command == EC2_COMMAND_LIST ? STATUS_OK : team_change(cloud, options));
-    ec2_snapshot_release(snapshot);
-    snapshot = ec2_snapshot_take(cloud->site->store);
-    members_print(snapshot->records, &keys, "");
-    return STATUS_OK;
+    return snapshot->records->founder.len > 0
+               ? STATUS_OK
+               : ec2_fail(error, "IncorrectState",
+                          "Only this state file has the account's records. Sharing them needs "
+                          "command level 9, and records of less than 896 KiB.");
 }
 
 enum exit_code ec2_command_run(struct ec2_site *site, const struct ec2_options *options)
 {
     struct ec2_error error = {.code = ""};
     OWN(ec2_cloud) struct ec2_cloud cloud = {.site = site, .error = &error};
+    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
+    OWN(ec2_team_keys) struct ec2_team_keys keys = {0};
 
     CLI_TRY(leaving_read(site, options));
-    return command_run(&cloud, options) == STATUS_OK ? EXIT_DONE : ec2_error_report(site, &error);
+    CLI_TRY(ec2_team_keys_load(site, &site->cli.client, &keys));
+    if (ec2_account_refresh(&cloud) != STATUS_OK) {
+        return ec2_error_report(site, &error);
+    }
+    if (options->command == EC2_COMMAND_CONFIRM) {
+        return records_confirm(&cloud, &keys);
+    }
+    if (sharing_check(site, &error) != STATUS_OK ||
+        (options->command != EC2_COMMAND_LIST && team_change(&cloud, options) != STATUS_OK)) {
+        return ec2_error_report(site, &error);
+    }
+    snapshot = ec2_snapshot_take(site->store);
+    members_print(snapshot->records, &keys, "");
+    return EXIT_DONE;
 }

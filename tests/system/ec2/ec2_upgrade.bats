@@ -11,6 +11,7 @@ setup_file() {
     "$TOP_SRCDIR/build-aux/build-release" "${release##*/}" "$release" || status=$?
     [ "$status" != 77 ] || skip "the git history does not reach release ${release##*/}"
     [ "$status" = 0 ]
+    flock "$release/lock" env -u MAKEFLAGS -u MAKELEVEL make -s -C "$release/build" TCCP_WARNINGS=-w CFLAGS=-O0 cli/tccp-ec2
     ln -s "$release/build/tcd" "$programs"/{cli,nodeagent} "$BATS_FILE_TMPDIR"
     programs=$BATS_FILE_TMPDIR endpoint_program=$release/build/cli/tccp-ec2 ec2_cloud_begin 871000
 }
