@@ -38,7 +38,7 @@ static enum status members_change(struct ec2_cloud *cloud, const struct ec2_opti
 
     TRY(ec2_cloud_check(cloud, ec2_team_keys_load(site, client, &keys)));
     for (size_t i = 0; i < site->leaving_count; i++) {
-        ec2_member_remove(change.records, &site->leaving[i]);
+        ec2_member_dismiss(change.records, &site->leaving[i]);
     }
     for (size_t i = 0; options->command == EC2_COMMAND_ADD && i < options->key_count; i++) {
         OWN(public_key) struct public_key *key = NULL;
@@ -73,6 +73,12 @@ static enum status record_update(struct ec2_cloud *cloud, const Tccp__Ec2Records
         if (vm) {
             return vm_is_in(vm, WIRE_VM_DELETED) ? STATUS_OK
                                                  : ec2_vm_owners_update(cloud, records, record, vm);
+        }
+        if (record->instance->vm.len == 0 && ec2_member_key(records, record->creator).size == 0) {
+            (void)fprintf(stderr,
+                          "tccp-ec2: the former member %s was launching %s, and keeps its VM if "
+                          "there is one. Terminate the instance.\n",
+                          record->creator, record->id);
         }
         return record->instance->vm.len == 0
                    ? STATUS_OK

@@ -2,6 +2,7 @@
 #include "cli/ec2/commands.h"
 #include "cli/ec2/server.h"
 #include "cli/ec2/service/account.h"
+#include "cli/ec2/service/adopt.h"
 #include "cli/ec2/service/images.h"
 #include "cli/ec2/service/team_keys.h"
 
@@ -56,6 +57,19 @@ static bool is_new(const struct ec2_site *site)
     return snapshot->records->n_records == 0;
 }
 
+/* A recovery can lose the records of VMs and disks that still exist. */
+static enum status strays_adopt(struct ec2_cloud *cloud)
+{
+    OWN(ec2_change) struct ec2_change change = {0};
+
+    TRY(ec2_account_refresh(cloud));
+    change = ec2_change_begin(cloud->site->store);
+    TRY(change.records->founder.len > 0 ? ec2_records_adopt(cloud, change.records) : STATUS_OK);
+    return change.records->n_records == change.former->n_records
+               ? STATUS_OK
+               : ec2_change_commit(&change, cloud, EC2_BY_USER);
+}
+
 /* Only the first start needs the coordinator. The file has to hold the credentials in any case. */
 static enum exit_code state_prepare(const struct ec2_site *site)
 {
@@ -65,6 +79,9 @@ static enum exit_code state_prepare(const struct ec2_site *site)
 
     if (is_new(site) && ec2_account_refresh(&cloud) != STATUS_OK) {
         return ec2_error_report(site, &error);
+    }
+    if (site->may_adopt && strays_adopt(&cloud) != STATUS_OK) {
+        client_alert(&site->cli.client, "not-adopted", "%s", TAKE(error).message);
     }
     change = ec2_change_begin(site->store);
     return ec2_change_save(&change, &error) == STATUS_OK ? EXIT_DONE

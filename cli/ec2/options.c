@@ -53,7 +53,7 @@ static const struct argp_option option_table[] = {
      GROUP_ENDPOINT},
     {"state", OPTION_STATE, "FILE", 0, "the state file (default: in ~/.local/state/tccp/ec2)",
      GROUP_ENDPOINT},
-    {"adopt", OPTION_ADOPT, NULL, 0, "if the records are lost, rebuild them from the VMs",
+    {"adopt", OPTION_ADOPT, NULL, 0, "rebuild lost records from your VMs and disks",
      GROUP_ENDPOINT},
     {"account", OPTION_ACCOUNT, "KEY", 0,
      "use the account that this public key file or key id has founded (default: your own)",

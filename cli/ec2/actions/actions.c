@@ -13,6 +13,7 @@
 #include "cli/ec2/actions/volumes.h"
 #include "cli/ec2/model/labels.h"
 
+#include "lib/client/disk/disk_find.h"
 #include "lib/transport/timer.h"
 
 #include <stdio.h>
@@ -86,33 +87,46 @@ static enum status action_find(const char *name, struct ec2_error *error,
                         : "");
 }
 
-/* A client that is told that an instance does not exist launches another. So if the request names a
- * VM that belongs to another account, it gets another error. */
-static void absence_explain(struct ec2_call *call, struct view body)
+static bool is_named(struct view body, const char *id)
 {
-    const struct ec2_error absence = TAKE(*call->error);
-    const Tccp__VmsReply *reply;
+    return ec2_kind_of_id(id) && memmem(body.data, body.size, id, strlen(id));
+}
 
-    if (ec2_cloud_list_vms(&call->cloud, NULL) != STATUS_OK) {
-        return;
-    }
-    reply = call->cloud.vms->vms;
-    for (size_t i = 0; i < reply->n_vms; i++) {
-        const Tccp__VmStatus *vm = reply->vms[i];
+static enum status stray_refuse(struct ec2_call *call, const char *id, struct listed_owner owner)
+{
+    return ec2_fail(call->error, "UnauthorizedOperation",
+                    "%s exists, but this endpoint's account has no record of it. Its first owner "
+                    "is %s. Ask to be added with `tccp-ec2 team add`, and use --account and "
+                    "--team. If the record was lost, its first owner can pass --adopt.",
+                    id, listed_owner_text(owner).text);
+}
 
-        if (ec2_kind_of_id(vm->name) && !vm_is_in(vm, WIRE_VM_DELETED) &&
-            memmem(body.data, body.size, vm->name, strlen(vm->name)) &&
-            !ec2_record_find(call->snapshot->records, EC2_INSTANCE, vm->name) &&
-            ec2_labels_are_present(vm)) {
-            ec2_error_set(call->error, "UnauthorizedOperation",
-                          "%s belongs to another account than this endpoint's. Its first owner is "
-                          "%s. Ask to be added with `tccp-ec2 team add`, and start your endpoint "
-                          "with --account and --team.",
-                          vm->name, listed_owner_text(vm_listed_owner(vm)).text);
-            return;
+/* A client that is told that an instance or a volume does not exist creates another. So this fails
+ * if the request names one whose VM or disk exists without a record. */
+static enum status strays_check(struct ec2_call *call, struct view body)
+{
+    const Tccp__Ec2Records *records = call->snapshot->records;
+
+    TRY(ec2_cloud_list_vms(&call->cloud, NULL));
+    TRY(ec2_cloud_list_disks(&call->cloud));
+    for (size_t i = 0; i < call->cloud.vms->vms->n_vms; i++) {
+        const Tccp__VmStatus *vm = call->cloud.vms->vms->vms[i];
+
+        if (is_named(body, vm->name) && !vm_is_in(vm, WIRE_VM_DELETED) &&
+            !ec2_record_find(records, EC2_INSTANCE, vm->name) && ec2_labels_are_present(vm)) {
+            return stray_refuse(call, vm->name, vm_listed_owner(vm));
         }
     }
-    *call->error = absence;
+    for (size_t i = 0; i < call->cloud.disks->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = call->cloud.disks->disks->disks[i];
+        const struct ec2_id id = ec2_id_derive("vol-", disk->name);
+
+        if (is_named(body, id.text) && !disk->removed &&
+            !ec2_record_find(records, EC2_VOLUME, id.text)) {
+            return stray_refuse(call, id.text, disk_listed_owner(disk));
+        }
+    }
+    return STATUS_OK;
 }
 
 static enum status attempt(struct ec2_call *call, const struct ec2_action *action,
@@ -161,8 +175,12 @@ enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keepe
     do {
         status = attempt(&call, action, request_id);
     } while (!call.has_committed && ec2_call_is_patient(&call) && ec2_error_take_conflict(error));
-    if (strcmp(error->code, ec2_kind_names(EC2_INSTANCE)->not_found) == 0) {
-        absence_explain(&call, body);
+    if (strcmp(error->code, ec2_kind_names(EC2_INSTANCE)->not_found) == 0 ||
+        strcmp(error->code, ec2_kind_names(EC2_VOLUME)->not_found) == 0) {
+        const struct ec2_error absence = TAKE(*error);
+
+        TRY(strays_check(&call, body));
+        *error = absence;
     }
     TRY(status);
     return xml->status == STATUS_OK

@@ -6,8 +6,7 @@
 #include "lib/base/arithmetic.h"
 #include "lib/client/base/context.h"
 
-/* Stands for the list of members among the ids of changed records. */
-#define MEMBERS_ID "members"
+#include <string.h>
 
 static Tccp__Ec2Record *record_of(const Tccp__Ec2Records *records, const char *id)
 {
@@ -19,16 +18,6 @@ static Tccp__Ec2Record *record_of(const Tccp__Ec2Records *records, const char *i
 static void touch(Tccp__Ec2Records *records, const char *id)
 {
     ec2_strings_add(&records->n_touched_ids, &records->touched_ids, id);
-}
-
-static bool have_same_members(const Tccp__Ec2Records *one, const Tccp__Ec2Records *other)
-{
-    bool is_same = one->n_members == other->n_members;
-
-    for (size_t i = 0; is_same && i < one->n_members; i++) {
-        is_same = view_equal(protobuf_view(one->members[i]), protobuf_view(other->members[i]));
-    }
-    return is_same;
 }
 
 /* Touches each record of `one` that `other` lacks, or has in another form. */
@@ -52,8 +41,13 @@ void ec2_history_advance(const Tccp__Ec2Records *former, Tccp__Ec2Records *next,
     } else if (author == EC2_BY_USER) {
         differences_touch(former, next, next);
         differences_touch(next, former, next);
-        if (!have_same_members(former, next)) {
-            touch(next, MEMBERS_ID);
+        /* Members can only leave meanwhile. Their words stand among the ids. */
+        for (size_t i = 0; i < former->n_members; i++) {
+            const struct hex_short word = ec2_key_word(protobuf_view(former->members[i]));
+
+            if (ec2_member_key(next, word.text).size == 0) {
+                touch(next, word.text);
+            }
         }
     }
 }
@@ -68,20 +62,47 @@ void ec2_history_confirm(Tccp__Ec2Records *records, uint64_t time_s)
 
 bool ec2_history_is_ahead(const Tccp__Ec2Records *one, const Tccp__Ec2Records *other)
 {
-    return one->confirmed_at_s == other->confirmed_at_s
-               ? one->change_count > other->change_count
-               : one->confirmed_at_s > other->confirmed_at_s;
+    if (one->confirmed_at_s != other->confirmed_at_s) {
+        return one->confirmed_at_s > other->confirmed_at_s;
+    }
+    if (one->change_count != other->change_count) {
+        return one->change_count > other->change_count;
+    }
+    /* A second recovery can lose changes that were made in doubt. */
+    for (size_t i = 0; i < one->n_touched_ids; i++) {
+        if (!ec2_strings_have(other->n_touched_ids, other->touched_ids, one->touched_ids[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
-static void members_replace(Tccp__Ec2Records *records, const Tccp__Ec2Records *model)
+void ec2_history_outrank(Tccp__Ec2Records *records, const Tccp__Ec2Records *other)
 {
-    while (records->n_members > 0) {
-        const struct digest key_id = sha256(protobuf_view(records->members[0]));
+    records->is_in_doubt = true;
+    records->confirmed_at_s = max_u64(records->confirmed_at_s, other->confirmed_at_s);
+    records->change_count = max_u64(records->change_count, other->change_count) + 1;
+}
 
-        ec2_member_remove(records, &key_id);
+/* An instance or a volume keeps its later groups, VM and disk, which no request changes in doubt.
+ */
+static void change_repeat(Tccp__Ec2Records *later, const char *id, const Tccp__Ec2Record *changed)
+{
+    Tccp__Ec2Record *record = record_of(later, id);
+    const enum ec2_kind kind = record && changed ? (enum ec2_kind)record->kind_case : EC2_RULE;
+
+    if (kind != EC2_INSTANCE && kind != EC2_VOLUME) {
+        ec2_record_remove(later, record);
+        if (changed) {
+            (void)ec2_record_put(later, changed);
+        }
+        return;
     }
-    for (size_t i = 0; i < model->n_members; i++) {
-        ec2_member_add(records, protobuf_view(model->members[i]));
+    for (size_t i = 0; i < changed->n_tags; i++) {
+        ec2_tag_put(record, changed->tags[i]->key, changed->tags[i]->value);
+    }
+    if (kind == EC2_INSTANCE) {
+        record->instance->terminates |= changed->instance->terminates;
     }
 }
 
@@ -90,17 +111,35 @@ void ec2_history_restore(Tccp__Ec2Records *later, const Tccp__Ec2Records *set_ba
     later->is_in_doubt = true;
     for (size_t i = 0; i < set_back->n_touched_ids; i++) {
         const char *id = set_back->touched_ids[i];
-        const Tccp__Ec2Record *changed = record_of(set_back, id);
+        const struct digest key_id = sha256(ec2_member_key(later, id));
 
         touch(later, id);
-        ec2_record_remove(later, record_of(later, id));
-        if (changed) {
-            (void)ec2_record_put(later, changed);
+        change_repeat(later, id, record_of(set_back, id));
+        ec2_member_remove(later, &key_id);
+    }
+}
+
+/* Each history has drawn the id of its default group, and cannot delete that group. */
+bool ec2_history_includes(const Tccp__Ec2Records *records, const Tccp__Ec2Records *other)
+{
+    const Tccp__Ec2Record *mark = ec2_record_named(other, EC2_GROUP, EC2_DEFAULT_GROUP);
+
+    return !mark || record_of(records, mark->id);
+}
+
+const char *ec2_history_clash(const Tccp__Ec2Records *records, const Tccp__Ec2Records *file)
+{
+    const Tccp__Ec2Record *pair;
+
+    for (size_t cursor = 0; (pair = ec2_record_next(file, EC2_KEY_PAIR, &cursor));) {
+        const Tccp__Ec2Record *other =
+            ec2_record_named(records, EC2_KEY_PAIR, pair->key_pair->name);
+
+        if (other && strcmp(other->key_pair->fingerprint, pair->key_pair->fingerprint) != 0) {
+            return pair->key_pair->name;
         }
     }
-    if (ec2_strings_have(set_back->n_touched_ids, set_back->touched_ids, MEMBERS_ID)) {
-        members_replace(later, set_back);
-    }
+    return NULL;
 }
 
 static char **name_of(const Tccp__Ec2Record *record)
@@ -115,11 +154,8 @@ static char **name_of(const Tccp__Ec2Record *record)
 
 void ec2_history_import(Tccp__Ec2Records *records, const Tccp__Ec2Records *file)
 {
-    /* Each state file has drawn the id of its default group, and cannot delete that group. A copy
-     * that is imported again would bring back rules that have been revoked since. */
-    const Tccp__Ec2Record *mark = ec2_record_named(file, EC2_GROUP, EC2_DEFAULT_GROUP);
-
-    if (!mark || record_of(records, mark->id)) {
+    /* A copy that is imported again would bring back rules that have been revoked since. */
+    if (ec2_history_includes(records, file)) {
         return;
     }
     for (size_t i = 0; i < file->n_records; i++) {

@@ -24,8 +24,15 @@ bool ec2_history_is_ahead(const Tccp__Ec2Records *one, const Tccp__Ec2Records *o
 /* Turns `later` into the version that replaces `set_back`. */
 void ec2_history_restore(Tccp__Ec2Records *later, const Tccp__Ec2Records *set_back);
 
-/* Adds the records of a state file that was never shared, unless a copy of it has been added
- * before. A group or a key pair whose name is taken gets its id appended. */
+/* Whether `records` descend from `other`, or from a copy of it. */
+bool ec2_history_includes(const Tccp__Ec2Records *records, const Tccp__Ec2Records *other);
+/* Puts the records in doubt, and orders them after `other`. */
+void ec2_history_outrank(Tccp__Ec2Records *records, const Tccp__Ec2Records *other);
+
+/* The name of a key pair that both have with different keys, or NULL. */
+const char *ec2_history_clash(const Tccp__Ec2Records *records, const Tccp__Ec2Records *file);
+/* Adds the records of another history, unless it is included already.
+ * A group or a key pair whose name is taken gets its id appended. */
 void ec2_history_import(Tccp__Ec2Records *records, const Tccp__Ec2Records *file);
 
 #endif

@@ -93,7 +93,7 @@ size_t ec2_addresses_of(const Tccp__VmStatus *vm, const char *ret_addresses[EC2_
 {
     size_t count = 0;
 
-    for (size_t i = 0; vm->n_cards > 0 && i < EC2_ADDRESS_COUNT_MAX; i++) {
+    for (size_t i = 0; vm && vm->n_cards > 0 && i < EC2_ADDRESS_COUNT_MAX; i++) {
         const char *text = i == 0 ? vm->cards[0]->address : vm->cards[0]->address6;
         struct ip_address address;
 
@@ -190,6 +190,10 @@ static unsigned steps_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record
     if (vm || fields->terminates) {
         return (unsigned)(vm || fields->vm.len == 0 || ec2_may_conclude(records, instance))
                << EC2_STEP_FINISH;
+    }
+    /* The addresses of a VM that the coordinator has forgotten can go to a stranger. */
+    if (fields->n_addresses > 0 && ec2_may_conclude(records, instance)) {
+        return 1U << EC2_STEP_ADDRESS;
     }
     return (unsigned)(fields->vm.len == 0 && ec2_is_own_work(records, instance)) << EC2_STEP_LAUNCH;
 }

@@ -57,7 +57,7 @@ unsigned ec2_steps_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record *i
 /* Whether the VM needs another firewall, and which. */
 bool ec2_firewall_is_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record *instance,
                          const Tccp__VmStatus *vm, struct firewall *ret_firewall);
-/* Returns how many addresses the first NIC has. */
+/* Returns how many addresses the first NIC has. The VM may be NULL. */
 size_t ec2_addresses_of(const Tccp__VmStatus *vm, const char *ret_addresses[EC2_ADDRESS_COUNT_MAX]);
 
 #endif

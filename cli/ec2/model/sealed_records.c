@@ -176,5 +176,8 @@ enum status ec2_records_open(struct view bytes, const struct ec2_reader *reader,
     TRY(document_signature_check(SIGNED_EC2_RECORDS, &scope, protobuf_view(message->document),
                                  protobuf_view(message->signature), signer, refusal));
     TRY(trust_check(reader, sealed->signer, "they are signed by", refusal));
+    if (reader->ret_signer) {
+        *reader->ret_signer = public_key_id(signer);
+    }
     return records_read(sealed, reader, ret_records, refusal);
 }

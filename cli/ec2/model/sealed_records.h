@@ -27,6 +27,7 @@ struct ec2_reader {
     struct digest founder;
     bool (*trusts)(const void *argument, const struct digest *key_id);
     const void *argument;
+    struct digest *ret_signer; /* may be NULL */
 };
 /* Refuses with NOT_AUTHORIZED unless the signer and all members are trusted. Further refusals:
  * MALFORMED, BAD_SIGNATURE. */

@@ -44,6 +44,19 @@ void ec2_member_remove(Tccp__Ec2Records *records, const struct digest *key_id)
     }
 }
 
+void ec2_member_dismiss(Tccp__Ec2Records *records, const struct digest *key_id)
+{
+    ec2_member_remove(records, key_id);
+    for (size_t i = 0; i < records->n_records; i++) {
+        Tccp__Ec2Record *record = records->records[i];
+
+        if (record->n_owners > 0) {
+            ec2_strings_add(&record->n_owners, &record->owners,
+                            hex_short(digest_view(key_id)).text);
+        }
+    }
+}
+
 void ec2_record_claim(const Tccp__Ec2Records *records, Tccp__Ec2Record *record)
 {
     ec2_string_set(&record->creator, records->own_key);

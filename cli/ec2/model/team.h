@@ -3,7 +3,8 @@
  *
  * Invariants:
  * - A member sees only the VMs and disks that it administers. So a VM or disk that is not listed
- *   counts as gone only if the member is sure to have been one of its administrators.
+ *   counts as gone only for a member who must have been one of its administrators, or if
+ *   the member who has launched it has left.
  * - A member is made an administrator once. An owner's later change with tccpctl is not undone.
  */
 #ifndef TCCP_CLI_EC2_TEAM_H
@@ -20,6 +21,10 @@ struct view ec2_member_key(const Tccp__Ec2Records *records, const char *word);
 /* Neither fails if there is nothing to do. */
 void ec2_member_add(Tccp__Ec2Records *records, struct view public_key);
 void ec2_member_remove(Tccp__Ec2Records *records, const struct digest *key_id);
+
+/* Removes a member, and has every VM and disk examined for it. An update of their owners may have
+ * been interrupted before it was recorded. */
+void ec2_member_dismiss(Tccp__Ec2Records *records, const struct digest *key_id);
 
 /* Makes this endpoint the creator and the only owner of a record. */
 void ec2_record_claim(const Tccp__Ec2Records *records, Tccp__Ec2Record *record);

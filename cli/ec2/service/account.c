@@ -1,6 +1,7 @@
 #include "cli/ec2/service/account.h"
 
 #include "cli/ec2/model/sealed_records.h"
+#include "cli/ec2/model/team.h"
 #include "cli/ec2/service/adopt.h"
 #include "cli/ec2/service/team_keys.h"
 
@@ -165,9 +166,6 @@ static enum status found(struct ec2_cloud *cloud, const Tccp__TeamDocumentReply 
         return STATUS_OK;
     }
     records->is_in_doubt |= is_shared(records);
-    if (!records->is_in_doubt) {
-        ec2_history_confirm(records, now_s());
-    }
     records->format = EC2_SHARED_FORMAT;
     records->rollback_mark = reply->rollback_mark;
     ec2_bytes_set(&records->founder, digest_view(&site->founder));
@@ -176,12 +174,14 @@ static enum status found(struct ec2_cloud *cloud, const Tccp__TeamDocumentReply 
 }
 
 static enum status version_open(struct ec2_cloud *cloud, const Tccp__Ec2Records *local,
-                                struct view content, Tccp__Ec2Records **ret_records)
+                                struct view content, Tccp__Ec2Records **ret_records,
+                                bool *ret_is_suspect)
 {
     const struct ec2_site *site = cloud->site;
     OWN(ec2_team_keys) struct ec2_team_keys keys = {0};
+    struct digest signer;
     const struct ec2_reader reader = {site->settings.unlocked_key, local, site->founder,
-                                      ec2_team_keys_have, &keys};
+                                      ec2_team_keys_have,          &keys, &signer};
     const struct digest version = sha256(content);
     struct refusal refusal = {.detail = "they cannot be read"};
 
@@ -194,6 +194,9 @@ static enum status version_open(struct ec2_cloud *cloud, const Tccp__Ec2Records 
                               "--team names. If it has to go, pass it to `tccp-ec2 team remove`."
                             : "");
     }
+    /* Only `team remove` trusts this signer, who may have come back through a recovery. */
+    *ret_is_suspect = !ec2_team_key_path(&keys, &signer) && !digest_equal(&signer, &site->key_id) &&
+                      ec2_member_key(local, hex_short(digest_view(&signer)).text).size == 0;
     ec2_bytes_set(&(*ret_records)->version, digest_view(&version));
     return STATUS_OK;
 }
@@ -204,33 +207,65 @@ static void mark_follow(Tccp__Ec2Records *records, uint64_t rollback_mark)
     records->rollback_mark = rollback_mark;
 }
 
+/* Edits a shared copy so that it can replace the stored version. Returns false if it should not. */
+static bool copy_prevails(Tccp__Ec2Records *copy, const Tccp__Ec2Records *stored, bool is_suspect)
+{
+    if (is_suspect) {
+        ec2_history_outrank(copy, stored);
+    } else if (!ec2_history_includes(stored, copy)) {
+        /* The records were lost, and another endpoint has founded the account again. */
+        ec2_history_import(copy, stored);
+        ec2_history_outrank(copy, stored);
+    } else if (ec2_history_is_ahead(copy, stored)) {
+        ec2_history_restore(copy, stored);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static enum status file_import(struct ec2_cloud *cloud, const Tccp__Ec2Records *file,
+                               Tccp__Ec2Records *records)
+{
+    OWN(ec2_records) Tccp__Ec2Records *former = ec2_records_copy(records);
+    const char *clash = ec2_history_clash(records, file);
+
+    if (clash) {
+        return ec2_fail(cloud->error, "InvalidKeyPair.Duplicate",
+                        "The state file cannot be merged into the account, because they have "
+                        "different key pairs named '%s'. Delete the account's, or name another "
+                        "file with --state.",
+                        clash);
+    }
+    ec2_history_import(records, file);
+    ec2_history_advance(former, records, EC2_BY_USER);
+    return publish(cloud, records);
+}
+
 static enum status catch_up(struct ec2_cloud *cloud, const Tccp__TeamDocumentReply *reply,
                             struct ec2_change *change)
 {
     OWN(ec2_records) Tccp__Ec2Records *stored = NULL;
     const Tccp__Ec2Records *copy = change->former;
+    bool is_suspect;
 
     if (view_equal(protobuf_view(copy->version), protobuf_view(reply->version))) {
         mark_follow(change->records, reply->rollback_mark);
         return STATUS_OK;
     }
-    TRY(version_open(cloud, copy, protobuf_view(reply->content), &stored));
-    if (is_shared(copy) && ec2_history_is_ahead(copy, stored)) {
-        ec2_history_restore(change->records, stored);
+    TRY(version_open(cloud, copy, protobuf_view(reply->content), &stored, &is_suspect));
+    if (is_shared(copy) && copy_prevails(change->records, stored, is_suspect)) {
         mark_follow(change->records, reply->rollback_mark);
         ec2_bytes_set(&change->records->version, protobuf_view(stored->version));
         return publish(cloud, change->records);
     }
     mark_follow(stored, reply->rollback_mark);
+    stored->is_in_doubt |= is_suspect;
     ec2_records_cleanup(&change->records);
     change->records = TAKE(stored);
-    if (is_shared(copy) || copy->n_records == 0) {
-        return STATUS_OK;
-    }
-    stored = ec2_records_copy(change->records);
-    ec2_history_import(change->records, copy);
-    ec2_history_advance(stored, change->records, EC2_BY_USER);
-    return publish(cloud, change->records);
+    return is_shared(copy) || ec2_history_includes(change->records, copy)
+               ? STATUS_OK
+               : file_import(cloud, copy, change->records);
 }
 
 /* No other thread changes the store meanwhile, so a reply that is behind it shows a rollback. */

@@ -22,19 +22,25 @@ static bool is_volume(const struct ec2_cloud *cloud, const Tccp__Ec2Records *rec
 {
     const struct ec2_id id = ec2_id_derive("vol-", disk->name);
 
-    return id_is_of(id.text, EC2_VOLUME) && ec2_cloud_disk(cloud, records, id.text) == disk;
+    return id_is_of(id.text, EC2_VOLUME) && !ec2_record_find(records, EC2_VOLUME, id.text) &&
+           ec2_cloud_is_own(cloud, disk->customer) &&
+           ec2_cloud_disk(cloud, records, id.text) == disk;
 }
 
 static Tccp__Ec2Volume *volume_add(Tccp__Ec2Records *records, const char *name)
 {
     const struct ec2_id id = ec2_id_derive("vol-", name);
-    const Tccp__Ec2Record *record = ec2_record_find(records, EC2_VOLUME, id.text);
+    Tccp__Ec2Record *record = ec2_record_find(records, EC2_VOLUME, id.text);
     Tccp__Ec2Volume volume = TCCP__EC2_VOLUME__INIT;
 
     volume.type = protobuf_string(EC2_DEFAULT_VOLUME_TYPE);
     volume.was_created = true;
     volume.attached_at_s = now_s();
-    return (record ?: ec2_record_add(records, id.text, &volume.base, now_s()))->volume;
+    if (!record) {
+        record = ec2_record_add(records, id.text, &volume.base, now_s());
+        ec2_record_claim(records, record);
+    }
+    return record->volume;
 }
 
 static void volumes_attach(Tccp__Ec2Records *records, const Tccp__VmStatus *vm,
@@ -78,6 +84,7 @@ static enum status instance_adopt(struct ec2_cloud *cloud, const Tccp__VmStatus 
                         "the coordinator's account of %s is inconsistent", listed->name);
     }
     record = ec2_record_add(records, owned.name, &empty.base, now_s());
+    ec2_record_claim(records, record);
     ec2_labels_restore(&labels, record);
     ec2_bytes_set(&record->instance->vm, digest_view(&owned.id));
     ec2_string_set(&record->instance->network,
@@ -102,12 +109,10 @@ static enum status adoption_check(struct ec2_cloud *cloud, const char *name)
                      name);
 }
 
-enum status ec2_records_begin(struct ec2_cloud *cloud, Tccp__Ec2Records *records)
+enum status ec2_records_adopt(struct ec2_cloud *cloud, Tccp__Ec2Records *records)
 {
     TRY(ec2_cloud_list_vms(cloud, NULL));
     TRY(ec2_cloud_list_disks(cloud));
-    (void)ec2_group_add(records, EC2_DEFAULT_GROUP, "For instances that name no other group", NULL,
-                        ec2_id_seed(), now_s());
     for (size_t i = 0; i < cloud->disks->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = cloud->disks->disks->disks[i];
 
@@ -119,11 +124,17 @@ enum status ec2_records_begin(struct ec2_cloud *cloud, Tccp__Ec2Records *records
     for (size_t i = 0; i < cloud->vms->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = cloud->vms->vms->vms[i];
 
-        if (is_instance(cloud, vm)) {
+        if (is_instance(cloud, vm) && !ec2_record_find(records, EC2_INSTANCE, vm->name)) {
             TRY(adoption_check(cloud, vm->name));
             TRY(instance_adopt(cloud, vm, records));
         }
     }
-    ec2_records_claim(records, private_key_spki(cloud->site->settings.unlocked_key));
     return STATUS_OK;
+}
+
+enum status ec2_records_begin(struct ec2_cloud *cloud, Tccp__Ec2Records *records)
+{
+    (void)ec2_group_add(records, EC2_DEFAULT_GROUP, "For instances that name no other group", NULL,
+                        ec2_id_seed(), now_s());
+    return ec2_records_adopt(cloud, records);
 }

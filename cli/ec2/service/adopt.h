@@ -1,5 +1,5 @@
 /*
- * Fills a new account.
+ * Finds the VMs and disks that an endpoint has created with this key, but that have no record.
  *
  * Invariants:
  * - Instances and volumes that exist are never left out silently, because clients would create
@@ -13,8 +13,9 @@
 
 #include "cli/ec2/service/cloud.h"
 
-/* Adds the default group, and with --adopt what the coordinator has. Without that, it fails if
- * there is any. */
+/* Adds their records. Without --adopt, it fails if there are any. */
+WARN_UNUSED enum status ec2_records_adopt(struct ec2_cloud *cloud, Tccp__Ec2Records *records);
+/* The same for a new account, which also gets its default group. */
 WARN_UNUSED enum status ec2_records_begin(struct ec2_cloud *cloud, Tccp__Ec2Records *records);
 
 #endif

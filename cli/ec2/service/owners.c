@@ -20,7 +20,7 @@ static enum status draft_edit(const Tccp__Ec2Records *records, const Tccp__Ec2Re
             (void)owner_table_set(&draft->table, &former.owners[i].key_id, OWNER_NONE);
         }
     }
-    for (size_t i = 0; i < records->n_members; i++) {
+    for (size_t i = 0; !records->is_in_doubt && i < records->n_members; i++) {
         const struct view key = protobuf_view(records->members[i]);
 
         if (!ec2_strings_have(record->n_owners, record->owners, ec2_key_word(key).text) &&
@@ -39,6 +39,10 @@ static enum status result_record(struct ec2_cloud *cloud, const Tccp__Ec2Records
 {
     enum status status;
 
+    /* Nobody was added, so the update stays due. */
+    if (records->is_in_doubt) {
+        return STATUS_OK;
+    }
     do {
         OWN(ec2_change) struct ec2_change change = {0};
         Tccp__Ec2Record *present;

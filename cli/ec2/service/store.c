@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <unistd.h>
 
 struct ec2_store {
     char path[PATH_MAX]; /* empty if the file is only read */
@@ -105,7 +106,8 @@ static enum exit_code account_follow(const struct client_context *client,
         digest_equal(&founder, &config->founder)) {
         return EXIT_DONE;
     }
-    if (records->n_members > 1 || !is_or_was_key_of(client, &key_id, &founder)) {
+    if (records->n_members > 1 || digest_equal(&founder, &key_id) ||
+        !is_or_was_key_of(client, &key_id, &founder)) {
         return client_fail(client, EXIT_FAILED,
                            "pass that key id with --account, or name another file with --state",
                            "%s belongs to the account of the key %s", config->path,
@@ -212,8 +214,14 @@ static enum status records_save(const struct ec2_store *store, const Tccp__Ec2Re
 
 enum status ec2_change_save(struct ec2_change *change, struct ec2_error *error)
 {
-    enum status status = records_save(change->store, change->records, error);
+    enum status status;
 
+    /* The account may have come from an older copy of this file, so its only version is kept. */
+    if (change->former->founder.len == 0 && change->former->n_records > 0 &&
+        change->records->founder.len > 0) {
+        (void)!link(change->store->path, phrase_of("%s.unshared", change->store->path).text);
+    }
+    status = records_save(change->store, change->records, error);
     /* The coordinator has this version, so the change has happened whatever the file says. */
     if (status != STATUS_OK && change->former->founder.len > 0 &&
         !view_equal(protobuf_view(change->records->version),

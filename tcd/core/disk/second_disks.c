@@ -330,6 +330,23 @@ static enum refusal_code check_detached(struct registry *registry, const struct 
     return REFUSAL_NONE;
 }
 
+/* A disk that begins to count for the VM's first owner has to fit into that account. */
+static enum status check_transfer(const struct registry *registry, const struct disk *disk,
+                                  const struct vm *vm, struct refusal *ret_refusal)
+{
+    if (digest_equal(&disk->customer, &vm->customer)) {
+        return STATUS_OK;
+    }
+    if (registry_account(registry, &vm->customer).second_disk_count >=
+        CUSTOMER_SECOND_DISK_COUNT_MAX) {
+        return refuse(ret_refusal, REFUSAL_LIMIT, "the VM's first owner has %d data disks",
+                      CUSTOMER_SECOND_DISK_COUNT_MAX);
+    }
+    TRY(account_check_owner_list(registry, &(struct disk){.customer = vm->customer},
+                                 disk->owners.list.size, ret_refusal));
+    return quota_check_growth(registry, vm, disk_quota_size(disk), ret_refusal);
+}
+
 static enum refusal_code check_fit(struct registry *registry, const struct disk *disk,
                                    const struct vm *vm, bool may_move)
 {
@@ -339,8 +356,7 @@ static enum refusal_code check_fit(struct registry *registry, const struct disk 
         return state_refuse(registry, REFUSAL_NOT_AUTHORIZED,
                             "the disk and the VM count for different customers");
     }
-    if (!digest_equal(&disk->customer, &vm->customer) &&
-        quota_check_growth(registry, vm, disk_quota_size(disk), &refusal) != STATUS_OK) {
+    if (check_transfer(registry, disk, vm, &refusal) != STATUS_OK) {
         return state_refuse_as(registry, &refusal);
     }
     if (!disks_lie_together(disk, &vm->disk) &&

@@ -69,13 +69,32 @@ static bool is_abandoned(const struct registry *registry, const struct team_docu
     return true;
 }
 
-static bool has_room(const struct registry *registry, size_t former_size, size_t size)
+/* `freed` is the size of the documents that would be dropped. */
+static bool has_room(const struct registry *registry, size_t former_size, size_t size,
+                     uint64_t freed)
 {
-    if (former_size == 0 && registry->team_documents.count >= CORE_USER_COUNT_MAX) {
+    /* The last quarter is for small additions, without which an instance could not be terminated.
+     */
+    const uint64_t limit = size <= former_size + REQUEST_ORDINARY_SIZE
+                               ? TEAM_DOCUMENTS_SIZE_MAX
+                               : TEAM_DOCUMENTS_SIZE_MAX - TEAM_DOCUMENTS_SIZE_MAX / 4;
+
+    if (former_size == 0 && freed == 0 && registry->team_documents.count >= CORE_USER_COUNT_MAX) {
         return false;
     }
     return size <= REQUEST_ORDINARY_SIZE || size <= former_size ||
-           registry->team_documents_size - former_size + size <= TEAM_DOCUMENTS_SIZE_MAX;
+           registry->team_documents_size - freed - former_size + size <= limit;
+}
+
+static uint64_t abandoned_size(const struct registry *registry)
+{
+    const struct team_document *document;
+    uint64_t size = 0;
+
+    for (size_t cursor = 0; (document = table_next(&registry->team_documents, &cursor));) {
+        size += is_abandoned(registry, document) ? document->content.size : 0;
+    }
+    return size;
 }
 
 /* A user may have been removed by mistake, so a document is kept until its space is needed. */
@@ -104,13 +123,13 @@ enum refusal_code team_document_set(struct registry *registry, const struct comm
                             "your key is not a member of this account");
     }
     TRY_VERDICT(team_document_check_version(registry, founder, &command->team_document.replaces));
-    if (!has_room(registry, former_size, size)) {
+    if (!has_room(registry, former_size, size, 0)) {
+        if (!has_room(registry, former_size, size, abandoned_size(registry))) {
+            return state_refuse(
+                registry, REFUSAL_LIMIT,
+                "the coordinator's room for the records of all EC2 accounts is used up");
+        }
         abandoned_drop(registry);
-    }
-    if (!has_room(registry, former_size, size)) {
-        return state_refuse(registry, REFUSAL_LIMIT,
-                            "the coordinator keeps %d MiB of records for all EC2 accounts",
-                            TEAM_DOCUMENTS_SIZE_MAX >> 20);
     }
     if (document) {
         document_drop(registry, document);

@@ -79,10 +79,25 @@ recover_from() {
     eventually 60 n1 n2 -- tccpctl vm rescue --from-nodes "$id" --image blank --out rescued
 }
 
+@test "an account that a fresh endpoint founds again after a recovery does not replace the real one" {
+    member_admit dora
+    perimeter_ctl cluster backup before-dora
+    member_start dora
+    member dora api CreateSecurityGroup GroupName=kept GroupDescription=x
+    process_end dora
+    recover_from before-dora
+    eventually 60 tc1 -- member dora tccp-ec2 team list --state fresh.state
+    member_start dora
+    member dora get groupName DescribeSecurityGroups | grep -x kept
+    run ! member dora port Authorize 1
+    process_end dora
+}
+
 @test "after a key replacement, the old state file gives the new key an account" {
     local id
 
     id=$(<early)
+    becomes "$id" running
     endpoint_kill
     member_admit next
     tccpctl user replace-key next.key --yes

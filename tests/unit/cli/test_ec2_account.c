@@ -67,7 +67,7 @@ static bool is_not_eve(UNUSED const void *argument, const struct digest *key_id)
 static Tccp__Ec2Records *open_as(unsigned key, unsigned founder, struct view document)
 {
     Tccp__Ec2Records local = TCCP__EC2_RECORDS__INIT, *opened = NULL;
-    const struct ec2_reader reader = {keys[key], &local, id_of(founder), is_not_eve, NULL};
+    const struct ec2_reader reader = {keys[key], &local, id_of(founder), is_not_eve, NULL, NULL};
 
     local.perimeter = records->perimeter;
     refusal = (struct refusal){0};
@@ -115,6 +115,7 @@ TEST(a_restoration_keeps_what_users_have_changed_in_doubt)
     const struct digest bob = id_of(BOB);
 
     (void)group_add(later, "forgotten", "third");
+    ec2_member_add(later, private_key_spki(keys[EVE]));
     ec2_history_advance(records, later, EC2_BY_USER);
     doubted->is_in_doubt = true;
     ec2_record_remove(doubted, ec2_record_find(doubted, EC2_GROUP, deleted.text));
@@ -125,7 +126,9 @@ TEST(a_restoration_keeps_what_users_have_changed_in_doubt)
     assert_true(later->is_in_doubt);
     assert_non_null(ec2_record_named(later, EC2_GROUP, "forgotten"));
     assert_null(ec2_record_find(later, EC2_GROUP, deleted.text));
-    assert_int_equal(later->n_members, 1);
+    assert_int_equal(later->n_members, 2);
+    assert_int_equal(ec2_member_key(later, hex_short(digest_view(&bob)).text).size, 0);
+    assert_true(ec2_history_is_ahead(doubted, records));
     ec2_history_confirm(doubted, 0);
     assert_false(ec2_history_is_ahead(later, doubted));
 }
@@ -143,4 +146,32 @@ TEST(a_state_file_is_imported_once_and_its_names_stay_apart)
     ec2_record_remove(records, ec2_record_named(records, EC2_GROUP, "web"));
     ec2_history_import(records, file);
     assert_null(ec2_record_find(records, EC2_GROUP, web.text));
+}
+
+TEST(a_tag_that_is_set_in_doubt_does_not_undo_a_later_termination)
+{
+    const Tccp__Ec2Instance blank = TCCP__EC2_INSTANCE__INIT;
+    const char *id = ec2_record_add(records, "i-00000000000000001", &blank.base, 1)->id;
+    OWN(ec2_records) Tccp__Ec2Records *later = ec2_records_copy(records);
+    OWN(ec2_records) Tccp__Ec2Records *doubted = ec2_records_copy(records);
+
+    ec2_record_find(later, EC2_INSTANCE, id)->instance->terminates = true;
+    doubted->is_in_doubt = true;
+    ec2_tag_put(ec2_record_find(doubted, EC2_INSTANCE, id), "a", "b");
+    ec2_history_advance(records, doubted, EC2_BY_USER);
+    ec2_history_restore(later, doubted);
+    assert_true(ec2_record_find(later, EC2_INSTANCE, id)->instance->terminates);
+    assert_string_equal(ec2_tag_get(ec2_record_find(later, EC2_INSTANCE, id), "a"), "b");
+}
+
+TEST(a_removal_examines_a_vm_whose_new_owner_was_never_recorded)
+{
+    const Tccp__Ec2Instance blank = TCCP__EC2_INSTANCE__INIT;
+    Tccp__Ec2Record *record = ec2_record_add(records, "i-00000000000000001", &blank.base, 1);
+    const struct digest bob = id_of(BOB);
+
+    ec2_string_set(&records->own_key, ec2_key_word(private_key_spki(keys[ANN])).text);
+    ec2_record_claim(records, record);
+    ec2_member_dismiss(records, &bob);
+    assert_true(ec2_owners_differ(records, record));
 }
