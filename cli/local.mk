@@ -267,9 +267,13 @@ cli_libec2_a_SOURCES = \
 	%D%/ec2/service/adopt.c %D%/ec2/service/adopt.h \
 	%D%/ec2/service/cloud.c %D%/ec2/service/cloud.h \
 	%D%/ec2/service/firewalls.c %D%/ec2/service/firewalls.h \
+	%D%/ec2/service/image_maker.c %D%/ec2/service/image_maker.h \
+	%D%/ec2/service/image_removal.c %D%/ec2/service/image_removal.h \
 	%D%/ec2/service/images.c %D%/ec2/service/images.h \
 	%D%/ec2/service/keeper.c %D%/ec2/service/keeper.h \
 	%D%/ec2/service/owners.c %D%/ec2/service/owners.h \
+	%D%/ec2/service/progress.c %D%/ec2/service/progress.h \
+	%D%/ec2/service/snapshot_disks.c %D%/ec2/service/snapshot_disks.h \
 	%D%/ec2/service/steps.c %D%/ec2/service/steps.h \
 	%D%/ec2/service/store.c %D%/ec2/service/store.h \
 	%D%/ec2/service/team_keys.c %D%/ec2/service/team_keys.h \
@@ -284,6 +288,7 @@ cli_libec2_a_SOURCES = \
 	%D%/ec2/actions/instances.c %D%/ec2/actions/instances.h \
 	%D%/ec2/actions/key_pairs.c %D%/ec2/actions/key_pairs.h \
 	%D%/ec2/actions/run_instances.c %D%/ec2/actions/run_instances.h \
+	%D%/ec2/actions/snapshots.c %D%/ec2/actions/snapshots.h \
 	%D%/ec2/actions/tags.c %D%/ec2/actions/tags.h \
 	%D%/ec2/actions/volumes.c %D%/ec2/actions/volumes.h \
 	%D%/ec2/service/site.h

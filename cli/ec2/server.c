@@ -13,6 +13,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <malloc.h>
 #include <microhttpd.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -130,6 +131,13 @@ static enum status request_authenticate(const struct ec2_server *server,
     return ec2_signature_check(&request, &credentials, now_s(), error);
 }
 
+/* A response may hold a private key. */
+static void response_free(void *data)
+{
+    secret_wipe(data, malloc_usable_size(data));
+    free(data);
+}
+
 static enum status request_serve(struct ec2_server *server, struct MHD_Connection *connection,
                                  struct view body, const char *request_id, struct writer *xml,
                                  struct ec2_error *error)
@@ -167,7 +175,8 @@ static enum MHD_Result respond(struct ec2_server *server, struct MHD_Connection 
         status = ec2_error_http_status(error);
         log_event(LOG_INFO, "request-failed", "code=%s detail=\"%s\"", error->code, error->message);
     }
-    response = MHD_create_response_from_buffer(xml.size, xml.data, MHD_RESPMEM_MUST_FREE);
+    response =
+        MHD_create_response_from_buffer_with_free_callback(xml.size, xml.data, response_free);
     if (!response) {
         return MHD_NO;
     }

@@ -19,6 +19,7 @@ lib_crypto_libcrypto_a_SOURCES = \
 	%D%/luks1.c %D%/luks1.h \
 	%D%/openssl_own.h \
 	%D%/p256.c %D%/p256.h \
+	%D%/rsa_key.c %D%/rsa_key.h \
 	%D%/sign.c %D%/sign.h %D%/sign_check.c \
 	%D%/x509.h %D%/x509_profile.c %D%/x509_profile.h \
 	%D%/x509_make.c %D%/x509_role.c %D%/x509_vtpm.c %D%/x509_vtpm.h %D%/x509_check.c

@@ -9,6 +9,7 @@
 #include "cli/ec2/actions/instances.h"
 #include "cli/ec2/actions/key_pairs.h"
 #include "cli/ec2/actions/run_instances.h"
+#include "cli/ec2/actions/snapshots.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/actions/volumes.h"
 #include "cli/ec2/model/labels.h"
@@ -25,13 +26,18 @@ static const struct ec2_action {
     {"AttachVolume", ec2_attach_volume},
     {"AuthorizeSecurityGroupEgress", ec2_authorize_security_group_egress},
     {"AuthorizeSecurityGroupIngress", ec2_authorize_security_group_ingress},
+    {"CreateImage", ec2_create_image},
+    {"CreateKeyPair", ec2_create_key_pair},
     {"CreateSecurityGroup", ec2_create_security_group},
+    {"CreateSnapshot", ec2_create_snapshot},
     {"CreateTags", ec2_create_tags},
     {"CreateVolume", ec2_create_volume},
     {"DeleteKeyPair", ec2_delete_key_pair},
     {"DeleteSecurityGroup", ec2_delete_security_group},
+    {"DeleteSnapshot", ec2_delete_snapshot},
     {"DeleteTags", ec2_delete_tags},
     {"DeleteVolume", ec2_delete_volume},
+    {"DeregisterImage", ec2_deregister_image},
     {"DescribeAddresses", ec2_describe_addresses},
     {"DescribeAvailabilityZones", ec2_describe_availability_zones},
     {"DescribeImages", ec2_describe_images},
@@ -44,6 +50,7 @@ static const struct ec2_action {
     {"DescribeRegions", ec2_describe_regions},
     {"DescribeSecurityGroupRules", ec2_describe_security_group_rules},
     {"DescribeSecurityGroups", ec2_describe_security_groups},
+    {"DescribeSnapshots", ec2_describe_snapshots},
     {"DescribeSubnets", ec2_describe_subnets},
     {"DescribeTags", ec2_describe_tags},
     {"DescribeVolumes", ec2_describe_volumes},
@@ -81,10 +88,7 @@ static enum status action_find(const char *name, struct ec2_error *error,
             return STATUS_OK;
         }
     }
-    return ec2_fail(error, "InvalidAction", "tccp-ec2 does not support the action %.100s.%s", name,
-                    strcmp(name, "CreateKeyPair") == 0
-                        ? " Create the key with ssh-keygen, and use ImportKeyPair."
-                        : "");
+    return ec2_fail(error, "InvalidAction", "tccp-ec2 does not support the action %.100s.", name);
 }
 
 static bool is_named(struct view body, const char *id)

@@ -2,6 +2,7 @@
 
 #include "cli/apply/apply_survey.h"
 #include "cli/ec2/actions/instances.h"
+#include "cli/ec2/actions/snapshots.h"
 #include "cli/ec2/model/team.h"
 
 #include "lib/client/vm/vm_change.h"
@@ -54,7 +55,7 @@ static bool needs_stop(const struct power_target *target)
     return target->vm && !vm_is_in(target->vm, WIRE_VM_STOPPED) && !vm_is_being_saved(target->vm);
 }
 
-static enum status hold_check(struct ec2_call *call, const Tccp__VmStatus *vm)
+enum status ec2_hold_check(struct ec2_call *call, const Tccp__VmStatus *vm)
 {
     OWN(owned_vm) struct owned_vm owned = {0};
 
@@ -67,6 +68,23 @@ static enum status hold_check(struct ec2_call *call, const Tccp__VmStatus *vm)
                           "The policy of %s holds it %s%s%s. Only tccpctl can override that: %s",
                           vm->name, vm->state, *vm->detail ? ": " : "", vm->detail,
                           vm_hint_to_run(vm, vm->name).text);
+}
+
+/* What the request would spoil: an image that is being made, or the boot volume's snapshots. */
+static enum status dependents_check(struct ec2_call *call, enum power_verb verb,
+                                    const Tccp__Ec2Records *records, const char *id)
+{
+    const Tccp__Ec2Record *image = ec2_image_in_progress(records, id);
+
+    if (image && (verb == POWER_TERMINATE || image->image->needs_stop || image->image->restarts)) {
+        return ec2_fail(call->error, "IncorrectInstanceState",
+                        "The image %s is being made from %s. Wait for it, or deregister it.",
+                        image->id, id);
+    }
+    return verb == POWER_TERMINATE
+               ? ec2_snapshotless_check(call, records, ec2_id_derive("vol-", id).text,
+                                        "OperationNotPermitted")
+               : STATUS_OK;
 }
 
 static enum status target_check(struct ec2_call *call, enum power_verb verb,
@@ -82,6 +100,7 @@ static enum status target_check(struct ec2_call *call, enum power_verb verb,
                         "%s is protected. Turn off its attribute %s first.", id,
                         verb == POWER_STOP ? "disableApiStop" : "disableApiTermination");
     }
+    TRY(dependents_check(call, verb, call->snapshot->records, id));
     if (!target->vm && instance->vm.len > 0 && state != EC2_TERMINATED &&
         !ec2_may_conclude(call->snapshot->records, target->record)) {
         return ec2_fail(call->error, "IncorrectInstanceState",
@@ -101,7 +120,7 @@ static enum status target_check(struct ec2_call *call, enum power_verb verb,
                         ec2_state_name(state),
                         target->vm ? "" : ", and the coordinator has no such VM");
     }
-    return hold_check(call, target->vm);
+    return ec2_hold_check(call, target->vm);
 }
 
 /* The coordinator remembers a start or a stop, so neither needs an intent in the state file. */
@@ -138,6 +157,7 @@ static enum status terminations_store(struct ec2_call *call, size_t count)
 
         TRY(ec2_call_find(call, change.records, EC2_INSTANCE,
                           ec2_text_at(call->in, "InstanceId", i), &record));
+        TRY(dependents_check(call, POWER_TERMINATE, change.records, record->id));
         record->instance->terminates = true;
     }
     return ec2_change_commit(&change, &call->cloud, EC2_BY_USER);

@@ -15,4 +15,7 @@ enum status ec2_start_instances(struct ec2_call *call);
 enum status ec2_stop_instances(struct ec2_call *call);
 enum status ec2_terminate_instances(struct ec2_call *call);
 
+/* Fails if the VM's policy holds it. */
+WARN_UNUSED enum status ec2_hold_check(struct ec2_call *call, const Tccp__VmStatus *vm);
+
 #endif

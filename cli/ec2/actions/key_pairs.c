@@ -3,7 +3,10 @@
 #include "cli/ec2/actions/tags.h"
 
 #include "lib/base/plain_text.h"
+#include "lib/crypto/entropy.h"
+#include "lib/crypto/rsa_key.h"
 #include "lib/protocol/cloudinit/ssh_key.h"
+#include "lib/protocol/vm/vm_secret.h"
 
 static const char *key_type_of(const char *line)
 {
@@ -20,11 +23,9 @@ static const char *key_type_of(const char *line)
 }
 
 /* Writes the key's line with a terminator, and OpenSSH's fingerprint. */
-static enum status material_read(struct ec2_call *call, struct writer *line,
+static enum status material_read(struct ec2_call *call, struct view material, struct writer *line,
                                  char ret_fingerprint[BASE64_SIZE(SHA256_SIZE)])
 {
-    OWN(wiped_bytes)
-    struct bytes material = ec2_base64(call->in, "PublicKeyMaterial", BOOT_SSH_KEYS_SIZE_MAX);
     OWN(wiped_bytes) struct bytes plain = {0};
     OWN(bytes) struct bytes blob = {0};
     struct refusal refusal = {.detail = "it is not text"};
@@ -32,8 +33,7 @@ static enum status material_read(struct ec2_call *call, struct writer *line,
     const char *text;
     struct digest digest;
 
-    (void)ec2_required(call->in, "PublicKeyMaterial");
-    if (plain_text_decode(bytes_view(&material), &plain, &text_error) != STATUS_OK ||
+    if (plain_text_decode(material, &plain, &text_error) != STATUS_OK ||
         ssh_keys_parse(bytes_view(&plain), line, &refusal) != STATUS_OK) {
         return ec2_fail(call->error, "InvalidKey.Format", "This is not an OpenSSH public key: %s",
                         refusal.detail);
@@ -64,7 +64,7 @@ static void key_pair_write(struct ec2_listing *listing, const Tccp__Ec2Record *r
     ec2_tags_write(listing, record);
 }
 
-enum status ec2_import_key_pair(struct ec2_call *call)
+static enum status key_pair_add(struct ec2_call *call, struct view material)
 {
     OWN(writer) struct writer line = writer_new(BOOT_SSH_KEYS_SIZE_MAX);
     OWN(ec2_change) struct ec2_change change = ec2_change_begin(call->site->store);
@@ -74,7 +74,7 @@ enum status ec2_import_key_pair(struct ec2_call *call)
 
     (void)ec2_required(call->in, "KeyName");
     pair.name = protobuf_string(ec2_line(call->in, "KeyName"));
-    TRY(material_read(call, &line, fingerprint));
+    TRY(material_read(call, material, &line, fingerprint));
     pair.public_key = (char *)line.data;
     pair.fingerprint = fingerprint;
     if (ec2_record_named(change.records, EC2_KEY_PAIR, pair.name)) {
@@ -87,6 +87,77 @@ enum status ec2_import_key_pair(struct ec2_call *call)
     TRY(ec2_tags_apply(call, record));
     key_pair_write(&call->listing, record);
     return ec2_call_commit(call, &change);
+}
+
+enum status ec2_import_key_pair(struct ec2_call *call)
+{
+    OWN(wiped_bytes)
+    struct bytes material = ec2_base64(call->in, "PublicKeyMaterial", BOOT_SSH_KEYS_SIZE_MAX);
+
+    (void)ec2_required(call->in, "PublicKeyMaterial");
+    return key_pair_add(call, bytes_view(&material));
+}
+
+/* RFC 4253, section 6.6. */
+static enum status rsa_generate(struct writer *line, struct secret *ret_file)
+{
+    static const uint8_t exponent[] = {1, 0, 1};
+    uint8_t modulus[1 + RSA_KEY_MODULUS_SIZE] = {0};
+    char text[BASE64_SIZE(2 * RSA_KEY_MODULUS_SIZE)];
+    OWN(writer) struct writer blob = writer_new((size_t)2 * RSA_KEY_MODULUS_SIZE);
+
+    TRY(rsa_key_generate(modulus + 1, ret_file));
+    writer_sized32(&blob, view_string("ssh-rsa"));
+    writer_sized32(&blob, VIEW_OF_ARRAY(exponent));
+    writer_sized32(&blob, VIEW_OF_ARRAY(modulus));
+    base64_encode((struct view){blob.data, blob.size}, text);
+    writer_view(line, view_string("ssh-rsa "));
+    writer_view(line, view_string(text));
+    return blob.status;
+}
+
+/* A host key has the same format, and is random if the key that it follows from is. */
+static enum status ed25519_generate(struct writer *line, struct secret *ret_file)
+{
+    const struct digest no_vm = {{0}};
+    OWN(secret) struct secret seed = {0};
+    struct ssh_public_key public_key;
+
+    TRY(secret_new(VM_KEY_SIZE, &seed));
+    entropy_fill(seed.data, seed.size);
+    TRY(ssh_host_key_public(secret_view(&seed), &no_vm, &public_key));
+    writer_view(line, view_string(public_key.text));
+    return ssh_host_key_private(secret_view(&seed), &no_vm, ret_file);
+}
+
+/* The response grows first, or that would leave copies of the key in freed memory. The key has no
+ * character that XML would need to escape. */
+static void private_key_write(struct writer *xml, const struct secret *file)
+{
+    const size_t size = xml->size;
+
+    for (size_t i = 0; i < (size_t)2 * SECRET_SIZE_MAX; i++) {
+        writer_u8(xml, 0);
+    }
+    xml->size = size;
+    ec2_xml_open(xml, "keyMaterial");
+    writer_view(xml, secret_view(file));
+    ec2_xml_close(xml, "keyMaterial");
+}
+
+enum status ec2_create_key_pair(struct ec2_call *call)
+{
+    const bool is_rsa = strcmp(ec2_choice(call->in, "KeyType", "rsa ed25519") ?: "rsa", "rsa") == 0;
+    OWN(writer) struct writer line = writer_new(BOOT_SSH_KEYS_SIZE_MAX);
+    OWN(secret) struct secret file = {0};
+
+    (void)ec2_choice(call->in, "KeyFormat", "pem");
+    if ((is_rsa ? rsa_generate(&line, &file) : ed25519_generate(&line, &file)) != STATUS_OK) {
+        return ec2_fail(call->error, EC2_INTERNAL, "The key cannot be generated.");
+    }
+    TRY(key_pair_add(call, (struct view){line.data, line.size}));
+    private_key_write(call->xml, &file);
+    return STATUS_OK;
 }
 
 /* As in EC2, it is no error if the key pair does not exist. */

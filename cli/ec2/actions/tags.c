@@ -111,7 +111,11 @@ static enum status tags_change(struct ec2_call *call,
 
         if (!names) {
             return ec2_fail(call->error, "InvalidID",
-                            "'%.100s' is not an instance, volume, key pair, group or rule.", id);
+                            "'%.100s' is not the id of a resource that can have tags.", id);
+        }
+        if (names->kind == EC2_IMAGE && !ec2_record_find(change.records, EC2_IMAGE, id)) {
+            return ec2_fail(call->error, names->not_found,
+                            "Only images from CreateImage can have tags, and %s is not one.", id);
         }
         TRY(ec2_call_find(call, change.records, names->kind, id, &record));
         TRY(edit(call, call->in, record));

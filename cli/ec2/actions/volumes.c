@@ -1,5 +1,6 @@
 #include "cli/ec2/actions/volumes.h"
 
+#include "cli/ec2/actions/snapshots.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/plan.h"
 #include "cli/ec2/model/team.h"
@@ -170,7 +171,7 @@ enum status ec2_create_volume(struct ec2_call *call)
     /* Every disk is encrypted. */
     (void)ec2_flag(call->in, "Encrypted");
     if (ec2_text(call->in, "SnapshotId")) {
-        return ec2_fail(call->error, EC2_UNSUPPORTED, "tccp-ec2 does not support snapshots.");
+        return ec2_restore_refuse(call, ec2_text(call->in, "SnapshotId"));
     }
     (void)ec2_required(call->in, "Size");
     volume.size_gib = ec2_size_gib_read(call->in, "Size");
@@ -224,6 +225,7 @@ enum status ec2_delete_volume(struct ec2_call *call)
                         "team add` with your key.",
                         view.record->id);
     }
+    TRY(ec2_snapshotless_check(call, call->snapshot->records, view.record->id, "IncorrectState"));
     if (view.disk && !view.attachment) {
         TRY(ec2_call_proceed(call));
         TRY(ec2_cloud_check(&call->cloud,

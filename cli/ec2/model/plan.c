@@ -207,3 +207,17 @@ unsigned ec2_steps_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record *i
 
     return records->is_in_doubt ? due & ~need_confirmation : due;
 }
+
+const Tccp__Ec2Record *ec2_image_in_progress(const Tccp__Ec2Records *records,
+                                             const char *instance_id)
+{
+    const Tccp__Ec2Record *record;
+
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_IMAGE, &cursor));) {
+        if (!record->image->is_settled && !record->image->is_deregistered &&
+            strcmp(record->image->instance_id, instance_id) == 0) {
+            break;
+        }
+    }
+    return record;
+}

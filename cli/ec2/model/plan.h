@@ -60,4 +60,8 @@ bool ec2_firewall_is_due(const Tccp__Ec2Records *records, const Tccp__Ec2Record 
 /* Returns how many addresses the first NIC has. The VM may be NULL. */
 size_t ec2_addresses_of(const Tccp__VmStatus *vm, const char *ret_addresses[EC2_ADDRESS_COUNT_MAX]);
 
+/* An image of the instance that is still being made, or NULL. */
+const Tccp__Ec2Record *ec2_image_in_progress(const Tccp__Ec2Records *records,
+                                             const char *instance_id);
+
 #endif

@@ -14,6 +14,8 @@ static const struct ec2_kind_names kinds[] = {
     {EC2_GROUP, "sg-", "security-group", "InvalidGroup.NotFound"},
     {EC2_RULE, "sgr-", "security-group-rule", "InvalidSecurityGroupRuleId.NotFound"},
     {EC2_VOLUME, "vol-", "volume", "InvalidVolume.NotFound"},
+    {EC2_IMAGE, "ami-", "image", "InvalidAMIID.NotFound"},
+    {EC2_VOLUME_SNAPSHOT, "snap-", "snapshot", "InvalidSnapshot.NotFound"},
 };
 
 const struct ec2_kind_names *ec2_kind_names(enum ec2_kind kind)

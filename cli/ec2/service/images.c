@@ -64,9 +64,17 @@ static void directory_cleanup(DIR **directory)
     }
 }
 
-static const char *file_name_next(DIR *directory)
+static bool is_image_id(const char *name)
+{
+    return ec2_kind_of_id(name) == ec2_kind_names(EC2_IMAGE);
+}
+
+static const char *file_name_next(DIR *directory, bool includes_backups)
 {
     for (const struct dirent *entry; (entry = readdir(directory));) {
+        if (includes_backups && is_image_id(entry->d_name)) {
+            return entry->d_name;
+        }
         if (entry->d_name[0] != '.' && strcasecmp(strrchr(entry->d_name, '.') ?: "", SUFFIX) == 0) {
             return entry->d_name;
         }
@@ -89,11 +97,16 @@ enum exit_code ec2_images_list(const struct cli *cli, const char *directory,
         return report_errno(cli, "read the directory", directory);
     }
     ret_images->count = 0;
-    for (const char *name; (name = file_name_next(entries));) {
+    for (const char *name; (name = file_name_next(entries, true));) {
         OWN(vm_file) struct vm_file file = {.name = ""};
 
         if (ret_images->count == EC2_IMAGE_COUNT_MAX) {
             return report_usage(cli, "%s has more than %d images", directory, EC2_IMAGE_COUNT_MAX);
+        }
+        if (is_image_id(name)) {
+            ret_images->items[ret_images->count++] =
+                (struct ec2_image){.id = ec2_id_derive("ami-", name), .is_backup = true};
+            continue;
         }
         CLI_TRY(template_load(cli, directory, name, &file));
         ret_images->items[ret_images->count++] = image_describe(name, &file);
@@ -102,17 +115,41 @@ enum exit_code ec2_images_list(const struct cli *cli, const char *directory,
     return EXIT_DONE;
 }
 
+/* A backup's settings hold no SSH keys or user data, and a launch replaces its firewall. */
+static enum exit_code backup_load(const struct cli *cli, const char *path, struct vm_file *file)
+{
+    struct vm_spec *spec = &file->source.spec;
+
+    file->image = strdup(path);
+    ASSERT(file->image);
+    file->source.is_backup = true;
+    CLI_TRY(launch_source_open(&cli->client, path, &file->source));
+    (void)snprintf(spec->settings.name, sizeof spec->settings.name, "unnamed");
+    CLI_TRY(launch_input_read(&(struct spec_text){.cli = cli}, &file->source, &file->input));
+    /* The defaults for another kind of disk could be more lenient. */
+    file->input.request.fence_gaps = (struct fence_gaps){0};
+    file->input.request.is_declared = true;
+    return EXIT_DONE;
+}
+
 enum exit_code ec2_image_open(const struct cli *cli, const char *directory, const char *id,
                               struct vm_file *file)
 {
     OWN(directory) DIR *entries = opendir(directory);
     enum exit_code result = EXIT_DONE;
+    char path[IMAGE_PATH_SIZE];
 
     if (!entries) {
         return report_errno(cli, "read the directory", directory);
     }
+    if (is_image_id(id)) {
+        CLI_TRY(path_in(&cli->client, directory, id, path));
+        if (file_exists(path)) {
+            return backup_load(cli, path, file);
+        }
+    }
     /* Another file's mistake is reported only if that file may be the one that is meant. */
-    for (const char *name; (name = file_name_next(entries));) {
+    for (const char *name; (name = file_name_next(entries, false));) {
         const enum exit_code loaded = template_load(cli, directory, name, file);
 
         if (loaded == EXIT_DONE && strcmp(image_describe(name, file).id.text, id) == 0) {
@@ -123,6 +160,10 @@ enum exit_code ec2_image_open(const struct cli *cli, const char *directory, cons
         memset(file, 0, sizeof *file);
     }
     return result
-               ?: report(cli, EXIT_NOT_FOUND, "DescribeImages lists the ids",
+               ?: report(cli, EXIT_NOT_FOUND,
+                         phrase_of("if DescribeImages lists it as available, copy the directory "
+                                   "%.100s there from the machine that has made it",
+                                   id)
+                             .text,
                          "no file in %s has the image id '%.100s'", directory, id);
 }

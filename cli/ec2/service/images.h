@@ -1,9 +1,10 @@
 /*
- * The AMIs, which are the files NAME.vm in a directory. They are read for each request, so adding
- * one needs no restart.
+ * The AMIs in a directory: the files NAME.vm, and the backups that CreateImage has made, which are
+ * named after their ids. They are read for each request, so adding one needs no restart.
  *
  * Invariants:
- * - An AMI's id follows from its name and its sealed image, so it never means another image.
+ * - A backup is launched with the policy that it has sealed.
+ * - The id of a file follows from its name and its sealed image, so it never means another image.
  * - A file with a mistake fails the whole list. Otherwise a client might choose an older image.
  */
 #ifndef TCCP_CLI_EC2_IMAGES_H
@@ -18,6 +19,7 @@ struct ec2_image {
     struct ec2_id id;
     char name[NAME_MAX + 1];
     uint64_t sealed_at_s, disk_size;
+    bool is_backup; /* Then it has only its id, and its record says the rest. */
 };
 
 struct ec2_images {

@@ -1,6 +1,10 @@
 #include "cli/ec2/service/keeper.h"
 
+#include "cli/ec2/model/team.h"
 #include "cli/ec2/service/account.h"
+#include "cli/ec2/service/image_maker.h"
+#include "cli/ec2/service/image_removal.h"
+#include "cli/ec2/service/snapshot_disks.h"
 #include "cli/ec2/service/steps.h"
 
 #include "lib/base/arithmetic.h"
@@ -21,6 +25,8 @@ enum {
     TURN_STEP_COUNT_MAX = 16,
     PAUSE_MIN_MS = 10,
     PASSED_PER_PAUSE = 16,
+    CHORE_POLL_MS = 200,
+    CHORE_PAUSE_MAX_MS = 300000,
 };
 
 struct keeper_entry {
@@ -224,6 +230,73 @@ static void *watch(void *keeper)
     return NULL;
 }
 
+/* Returns whether the record still needed work. */
+static bool chore_do(struct ec2_cloud *cloud, const Tccp__Ec2Records *records,
+                     const Tccp__Ec2Record *record)
+{
+    const enum ec2_kind kind = (enum ec2_kind)record->kind_case;
+    enum status status;
+
+    if (kind == EC2_VOLUME_SNAPSHOT && record->volume_snapshot->is_deleted) {
+        status = ec2_volume_snapshot_tidy(cloud, records, record);
+    } else if (kind == EC2_IMAGE && !record->image->is_settled &&
+               (record->image->is_deregistered || ec2_is_own_work(records, record))) {
+        status = ec2_image_make(cloud, records, record);
+    } else if (kind == EC2_IMAGE && record->image->is_deregistered) {
+        status = ec2_image_remove(cloud, records, record);
+    } else {
+        return false;
+    }
+    if (status != STATUS_OK) {
+        log_event(LOG_WARNING, "step-failed", "resource=%s code=%s detail=\"%s\"", record->id,
+                  cloud->error->code, cloud->error->message);
+    }
+    return true;
+}
+
+/* An export is long, so each record is read again before its turn. Returns whether any had work. */
+static bool chores_do(const struct ec2_site *site, const Tccp__Ec2Records *listed)
+{
+    bool had_work = false;
+
+    for (size_t i = 0; i < listed->n_records; i++) {
+        OWN(ec2_snapshot) struct ec2_snapshot *latest = ec2_snapshot_take(site->store);
+        struct ec2_error error = {.code = ""};
+        OWN(ec2_cloud) struct ec2_cloud cloud = {.site = site, .error = &error};
+        const Tccp__Ec2Record *record = ec2_record_find(
+            latest->records, (enum ec2_kind)listed->records[i]->kind_case, listed->records[i]->id);
+
+        had_work |=
+            record && !latest->records->is_in_doubt && chore_do(&cloud, latest->records, record);
+    }
+    return had_work;
+}
+
+/* Works on images and snapshots whenever the records change. Otherwise it tries ever less often,
+ * because files may have to stay for days. */
+static void *tend(void *argument)
+{
+    const struct ec2_site *site = ((struct ec2_keeper *)argument)->site;
+    uint64_t pause_ms = SCAN_INTERVAL_MS;
+
+    for (;;) {
+        OWN(ec2_snapshot) struct ec2_snapshot *seen = ec2_snapshot_take(site->store);
+        const bool had_work = chores_do(site, seen->records);
+        const uint64_t ended_ms = time_boot_ms();
+        bool has_changed = false;
+
+        while (!has_changed && (!had_work || time_boot_ms() - ended_ms < pause_ms)) {
+            OWN(ec2_snapshot) struct ec2_snapshot *latest = NULL;
+
+            uv_sleep(CHORE_POLL_MS);
+            latest = ec2_snapshot_take(site->store);
+            has_changed = latest != seen;
+        }
+        pause_ms = has_changed ? SCAN_INTERVAL_MS : min_u64(pause_ms * 5 / 4, CHORE_PAUSE_MAX_MS);
+    }
+    return NULL;
+}
+
 struct ec2_keeper *ec2_keeper_start(const struct ec2_site *site)
 {
     struct ec2_keeper *keeper = malloc(sizeof *keeper);
@@ -239,5 +312,6 @@ struct ec2_keeper *ec2_keeper_start(const struct ec2_site *site)
     for (unsigned i = 0; i <= WORKER_COUNT; i++) {
         has_started &= pthread_create(&thread, NULL, i < WORKER_COUNT ? work : watch, keeper) == 0;
     }
+    has_started &= pthread_create(&thread, NULL, tend, keeper) == 0;
     return has_started ? keeper : NULL;
 }

@@ -5,6 +5,7 @@
  * - One thread at a time works on an instance, and looks at its record and VM before each step.
  * - Instances take turns, so one that keeps failing or waiting does not hold up the others.
  * - All instances are examined at the start and every few seconds, so a wake-up only saves time.
+ * - One more thread makes images, one at a time, and completes the removal of images and snapshots.
  */
 #ifndef TCCP_CLI_EC2_KEEPER_H
 #define TCCP_CLI_EC2_KEEPER_H

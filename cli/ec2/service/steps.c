@@ -141,6 +141,41 @@ static enum status spec_complete(const struct ec2_task *task, struct writer *ssh
     return STATUS_OK;
 }
 
+/* The launch may upload the image, and its proofs have to show what its source's had to. */
+static void holder_add(const struct ec2_task *task, Tccp__Ec2Records *records,
+                       Tccp__Ec2Instance *instance, UNUSED const void *result)
+{
+    const Tccp__Ec2Record *record =
+        ec2_record_find(records, EC2_IMAGE, task->instance->instance->image_id);
+
+    if (record) {
+        ec2_strings_add(&record->image->n_holders, &record->image->holders, records->own_key);
+        instance->needs_host_profile |= record->image->needs_host_profile;
+        instance->needs_strict |= record->image->needs_strict;
+    }
+}
+
+static enum status made_image_use(const struct ec2_task *task, struct vm_file *file)
+{
+    const char *id = task->instance->instance->image_id;
+    const Tccp__Ec2Record *record = ec2_record_find(task->records, EC2_IMAGE, id);
+    enum profile_demand *demand = &file->input.request.proof_demand;
+
+    if (!record || record->image->is_deregistered) {
+        return ec2_fail(task->cloud->error, "InvalidAMIID.Unavailable", "%s was deregistered.", id);
+    }
+    if (!view_equal(protobuf_view(record->image->digest), digest_view(&file->source.image.image))) {
+        return ec2_fail(task->cloud->error, "InvalidAMIID.Unavailable",
+                        "%s is not available, or %s holds another image.", id, file->image);
+    }
+    if (record->image->needs_strict) {
+        *demand = PROFILE_STRICT_BY_REQUEST;
+    } else if (record->image->needs_host_profile && *demand == PROFILE_OPTIONAL) {
+        *demand = PROFILE_BY_REQUEST;
+    }
+    return result_record(task, holder_add, NULL);
+}
+
 static enum status launch_send(const struct ec2_task *task)
 {
     struct ec2_cloud *cloud = task->cloud;
@@ -155,8 +190,10 @@ static enum status launch_send(const struct ec2_task *task)
 
     TRY(ec2_cloud_check(cloud, ec2_image_open(cli, cloud->site->image_directory,
                                               task->instance->instance->image_id, &file)));
+    TRY(file.source.is_backup ? made_image_use(task, &file) : STATUS_OK);
     TRY(spec_complete(task, &ssh_keys, &file.input.request.spec));
     source.key_file = file.source.key_file;
+    source.is_backup = file.source.is_backup;
     TRY(ec2_cloud_check(cloud, launch_source_open(&cli->client, file.image, &source)));
     TRY(ec2_cloud_check(cloud, ec2_team_keys_load(cloud->site, &cli->client, &keys)));
     if (!file.input.request.signed_by) {

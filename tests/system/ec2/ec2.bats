@@ -74,8 +74,8 @@ console_has() {
     local image
 
     image=ImageId=$(image_id blank)
-    run ! aws_ec2 create-snapshot --volume-id "vol$(cut -c2- web)"
-    [[ $output == *InvalidAction*CreateSnapshot* ]]
+    run ! aws_ec2 create-vpc --cidr-block 10.0.0.0/16
+    [[ $output == *InvalidAction*CreateVpc* ]]
     fails_with UnknownParameter RunInstances "$image" IamInstanceProfile.Name=admin | grep IamInstanceProfile.Name
     fails_with InvalidParameterValue RunInstances "$image" Monitoring.Enabled=true | grep Monitoring.Enabled
     fails_with InvalidKeyPair.NotFound RunInstances "$image" KeyName=nobody
