@@ -72,10 +72,15 @@ enum status ec2_hold_check(struct ec2_call *call, const Tccp__VmStatus *vm)
 
 /* What the request would spoil: an image that is being made, or the boot volume's snapshots. */
 static enum status dependents_check(struct ec2_call *call, enum power_verb verb,
-                                    const Tccp__Ec2Records *records, const char *id)
+                                    const Tccp__Ec2Records *records,
+                                    const Tccp__Ec2Record *instance)
 {
+    const char *id = instance->id;
     const Tccp__Ec2Record *image = ec2_image_in_progress(records, id);
 
+    if (instance->instance->terminates) {
+        return STATUS_OK;
+    }
     if (image && (verb == POWER_TERMINATE || image->image->needs_stop || image->image->restarts)) {
         return ec2_fail(call->error, "IncorrectInstanceState",
                         "The image %s is being made from %s. Wait for it, or deregister it.",
@@ -100,7 +105,7 @@ static enum status target_check(struct ec2_call *call, enum power_verb verb,
                         "%s is protected. Turn off its attribute %s first.", id,
                         verb == POWER_STOP ? "disableApiStop" : "disableApiTermination");
     }
-    TRY(dependents_check(call, verb, call->snapshot->records, id));
+    TRY(dependents_check(call, verb, call->snapshot->records, target->record));
     if (!target->vm && instance->vm.len > 0 && state != EC2_TERMINATED &&
         !ec2_may_conclude(call->snapshot->records, target->record)) {
         return ec2_fail(call->error, "IncorrectInstanceState",
@@ -157,7 +162,7 @@ static enum status terminations_store(struct ec2_call *call, size_t count)
 
         TRY(ec2_call_find(call, change.records, EC2_INSTANCE,
                           ec2_text_at(call->in, "InstanceId", i), &record));
-        TRY(dependents_check(call, POWER_TERMINATE, change.records, record->id));
+        TRY(dependents_check(call, POWER_TERMINATE, change.records, record));
         record->instance->terminates = true;
     }
     return ec2_change_commit(&change, &call->cloud, EC2_BY_USER);
