@@ -2,6 +2,7 @@
 # What tccp-ec2 makes itself: key pairs, snapshots and images, in a perimeter with an image store. The tests of this file
 # build on each other: they share the instance in the file "web", and the image in the file "golden".
 # network: its own
+# shellcheck disable=SC2154  # The variables belong to perimeter.sh.
 
 load ec2
 # shellcheck source=demo/store_server.sh
