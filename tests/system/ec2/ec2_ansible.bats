@@ -29,6 +29,14 @@ instance() {
     grep 'changed=0 ' play.log
 }
 
+@test "the inventory lists the instance, although its plugin ignores the endpoint's URL" {
+    local examples=$TOP_SRCDIR/ansible/examples
+
+    [ -z "$(ip route show default)" ]
+    client env "AWS_DATA_PATH=$examples/botocore" ansible-inventory -i "$examples/tccp.aws_ec2.yml" --list >hosts.json
+    vm_has "$(instance)" ".addresses == $(jq -c .tag_Name_www.hosts hosts.json)"
+}
+
 @test "a stop and a start keep the instance, and a replacement gets its volume" {
     local before disk
 
