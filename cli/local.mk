@@ -250,10 +250,12 @@ cli_tccp_share_LDADD = $(VERSION_STAMP) $(LINK_SETTINGS)
 LINK_EC2 = cli/libec2.a $(LINK_CLI)
 noinst_LIBRARIES += cli/libec2.a
 cli_libec2_a_SOURCES = \
+	%D%/ec2/wire/caller.c %D%/ec2/wire/caller.h \
 	%D%/ec2/wire/error.c %D%/ec2/wire/error.h \
 	%D%/ec2/wire/form.c %D%/ec2/wire/form.h \
 	%D%/ec2/wire/listing.c %D%/ec2/wire/listing.h \
 	%D%/ec2/wire/signature.c %D%/ec2/wire/signature.h \
+	%D%/ec2/wire/ssm.c %D%/ec2/wire/ssm.h \
 	%D%/ec2/wire/xml.c %D%/ec2/wire/xml.h \
 	%D%/ec2/model/history.c %D%/ec2/model/history.h \
 	%D%/ec2/model/instance_types.c %D%/ec2/model/instance_types.h \
@@ -287,6 +289,7 @@ cli_libec2_a_SOURCES = \
 	%D%/ec2/actions/instance_power.c %D%/ec2/actions/instance_power.h \
 	%D%/ec2/actions/instances.c %D%/ec2/actions/instances.h \
 	%D%/ec2/actions/key_pairs.c %D%/ec2/actions/key_pairs.h \
+	%D%/ec2/actions/metadata_options.c %D%/ec2/actions/metadata_options.h \
 	%D%/ec2/actions/run_instances.c %D%/ec2/actions/run_instances.h \
 	%D%/ec2/actions/snapshots.c %D%/ec2/actions/snapshots.h \
 	%D%/ec2/actions/tags.c %D%/ec2/actions/tags.h \

@@ -534,3 +534,7 @@ FUZZ_TARGETS += fuzz/fuzz_ec2_signature
 fuzz_fuzz_ec2_signature_SOURCES = fuzz/fuzz_ec2_signature.c $(FUZZ_DRIVER)
 fuzz_fuzz_ec2_signature_LDADD = $(LINK_EC2)
 fuzz_fuzz_ec2_signature_LDFLAGS = $(LINK_FLAGS_FUZZ)
+FUZZ_TARGETS += fuzz/fuzz_ec2_ssm
+fuzz_fuzz_ec2_ssm_SOURCES = fuzz/fuzz_ec2_ssm.c $(FUZZ_DRIVER)
+fuzz_fuzz_ec2_ssm_LDADD = $(LINK_EC2)
+fuzz_fuzz_ec2_ssm_LDFLAGS = $(LINK_FLAGS_FUZZ)

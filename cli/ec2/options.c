@@ -1,5 +1,6 @@
 #include "cli/ec2/options.h"
 
+#include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
 
 #include "lib/client/base/files.h"
@@ -19,6 +20,7 @@ enum {
     OPTION_ENV,
     OPTION_LISTEN,
     OPTION_NETWORK,
+    OPTION_REQUIRE_SUBNET,
     OPTION_REGION,
     OPTION_GRACE,
     OPTION_STATE,
@@ -47,6 +49,9 @@ static const struct argp_option option_table[] = {
      GROUP_ENDPOINT},
     {"network", OPTION_NETWORK, "NAME", 0,
      "the default subnet (default: the perimeter's only network)", GROUP_ENDPOINT},
+    {"require-subnet", OPTION_REQUIRE_SUBNET, NULL, 0,
+     "refuse Terraform's launches without a subnet (default with --team, or after `tccpctl join`)",
+     GROUP_ENDPOINT},
     {"region", OPTION_REGION, "NAME", 0, "the region's name (default: " REGION_DEFAULT ")",
      GROUP_ENDPOINT},
     {"grace", OPTION_GRACE, "DURATION", 0, "how long a guest has to shut down (default: 1m)",
@@ -234,6 +239,8 @@ enum exit_code ec2_options_read(int argc, char **argv, struct ec2_site *site,
     site->settings.client = &site->cli.client;
     CLI_TRY(endpoint_read(&arguments, site));
     CLI_TRY(identity_read(&arguments, site));
+    site->requires_subnet = given(&arguments, OPTION_REQUIRE_SUBNET) || site->team_directory ||
+                            setting_has_join_defaults(&site->cli);
     CLI_TRY(account_read(given(&arguments, OPTION_ACCOUNT), site));
     return state_path_find(site, given(&arguments, OPTION_STATE), ret_options);
 }

@@ -3,6 +3,7 @@
 #include "cli/ec2/actions/actions.h"
 #include "cli/ec2/wire/form.h"
 #include "cli/ec2/wire/signature.h"
+#include "cli/ec2/wire/ssm.h"
 #include "cli/ec2/wire/xml.h"
 
 #include "lib/base/arithmetic.h"
@@ -19,6 +20,7 @@
 #include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
+#include <uv.h>
 
 enum {
     CONNECTION_COUNT_MAX = 64,
@@ -27,6 +29,9 @@ enum {
     REQUEST_INTERVAL_MS = 5,
     BURST_COUNT = 400,
     READER_COUNT = 4,
+    EGRESS_PAUSE_MS = 500,
+    EGRESS_WAIT_MS = 20000,
+    EGRESS_ATTEMPT_COUNT = 5,
 };
 
 struct ec2_server {
@@ -119,16 +124,13 @@ static enum MHD_Result on_header(void *argument, UNUSED enum MHD_ValueKind kind,
 }
 
 static enum status request_authenticate(const struct ec2_server *server,
-                                        struct MHD_Connection *connection, struct view body,
-                                        struct ec2_error *error)
+                                        const struct ec2_request *request, struct ec2_error *error)
 {
     OWN(ec2_snapshot) struct ec2_snapshot *snapshot = ec2_snapshot_take(server->site->store);
     const struct ec2_credentials credentials = {
         snapshot->records->access_key, snapshot->records->secret_key, server->site->region};
-    struct ec2_request request = {.body = body};
 
-    (void)MHD_get_connection_values(connection, MHD_HEADER_KIND, on_header, &request);
-    return ec2_signature_check(&request, &credentials, now_s(), error);
+    return ec2_signature_check(request, &credentials, now_s(), error);
 }
 
 /* A response may hold a private key. */
@@ -138,20 +140,51 @@ static void response_free(void *data)
     free(data);
 }
 
-static enum status request_serve(struct ec2_server *server, struct MHD_Connection *connection,
-                                 struct view body, const char *request_id, struct writer *xml,
+/* Terraform creates and destroys an instance in parallel with its egress rule, so the two requests
+ * can come in the wrong order. The first is then held until the other has come. The provider
+ * repeats it after the status 503, but its last attempt gets the refusal, which ends a real
+ * mistake. */
+static enum status action_run(const struct ec2_server *server, const struct ec2_request *request,
+                              const char *request_id, struct writer *xml, struct ec2_error *error)
+{
+    const struct ec2_caller caller = ec2_caller_of(request);
+    const uint64_t end_ms = time_boot_ms() + EGRESS_WAIT_MS;
+
+    for (;;) {
+        const enum status status = ec2_action_run(server->site, server->keeper, caller,
+                                                  request->body, request_id, xml, error);
+
+        if (!error->lacks_egress || !caller.is_terraform || caller.attempt == 0 ||
+            caller.attempt >= EGRESS_ATTEMPT_COUNT) {
+            return status;
+        }
+        if (time_boot_ms() >= end_ms) {
+            memcpy(error->code, EC2_UNAVAILABLE, sizeof EC2_UNAVAILABLE);
+            return status;
+        }
+        *error = (struct ec2_error){.code = ""};
+        uv_sleep(EGRESS_PAUSE_MS);
+    }
+}
+
+static enum status request_serve(struct ec2_server *server, const struct ec2_request *request,
+                                 const char *request_id, struct writer *out,
                                  struct ec2_error *error)
 {
     /* A list takes memory in proportion to the VMs, so only a few are made at a time. */
-    const bool is_reader = view_contains(body, "Action=Describe");
+    const bool is_reader = view_contains(request->body, "Action=Describe");
+    const char *target = ec2_header_find(request, EC2_TARGET_HEADER);
     enum status status;
 
-    TRY(request_authenticate(server, connection, body, error));
+    TRY(request_authenticate(server, request, error));
     TRY(rate_check(server, error));
+    if (target) {
+        return ec2_ssm_answer(target, request->body, out, error);
+    }
     if (is_reader) {
         (void)TEMP_FAILURE_RETRY(sem_wait(&server->readers));
     }
-    status = ec2_action_run(server->site, server->keeper, body, request_id, xml, error);
+    status = action_run(server, request, request_id, out, error);
     if (is_reader) {
         (void)sem_post(&server->readers);
     }
@@ -164,24 +197,34 @@ static enum MHD_Result respond(struct ec2_server *server, struct MHD_Connection 
 {
     const struct digest seed = ec2_id_seed();
     const struct hex_short request_id = hex_short(digest_view(&seed));
-    OWN(writer) struct writer xml = writer_new(RESPONSE_SIZE_MAX);
+    OWN(writer) struct writer out = writer_new(RESPONSE_SIZE_MAX);
+    struct ec2_request request = {.body = {body->data, body->size}};
     unsigned status = MHD_HTTP_OK;
     struct MHD_Response *response;
     enum MHD_Result result;
+    bool is_json;
 
-    if (*error->code || request_serve(server, connection, (struct view){body->data, body->size},
-                                      request_id.text, &xml, error) != STATUS_OK) {
-        ec2_xml_error(&xml, error, request_id.text);
+    (void)MHD_get_connection_values(connection, MHD_HEADER_KIND, on_header, &request);
+    is_json = ec2_header_find(&request, EC2_TARGET_HEADER) != NULL;
+    if (*error->code ||
+        request_serve(server, &request, request_id.text, &out, error) != STATUS_OK) {
+        if (is_json) {
+            ec2_json_error(&out, error);
+        } else {
+            ec2_xml_error(&out, error, request_id.text);
+        }
         status = ec2_error_http_status(error);
         log_event(LOG_INFO, "request-failed", "code=%s detail=\"%s\"", error->code, error->message);
     }
     response =
-        MHD_create_response_from_buffer_with_free_callback(xml.size, xml.data, response_free);
+        MHD_create_response_from_buffer_with_free_callback(out.size, out.data, response_free);
     if (!response) {
         return MHD_NO;
     }
-    xml = writer_new(0);
-    result = MHD_add_response_header(response, "Content-Type", "text/xml; charset=utf-8") == MHD_YES
+    out = writer_new(0);
+    result = MHD_add_response_header(response, "Content-Type",
+                                     is_json ? "application/x-amz-json-1.1"
+                                             : "text/xml; charset=utf-8") == MHD_YES
                  ? MHD_queue_response(connection, status, response)
                  : MHD_NO;
     MHD_destroy_response(response);

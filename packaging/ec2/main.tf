@@ -24,6 +24,11 @@ variable "ports" {
   type    = list(number)
   default = [22, 80]
 }
+variable "subnet" {
+  description = "The name of a network, if it is not the endpoint's default one"
+  type        = string
+  default     = null
+}
 variable "volume_gib" { default = 1 }
 
 data "aws_ami" "web" {
@@ -31,6 +36,13 @@ data "aws_ami" "web" {
   filter {
     name   = "name"
     values = [var.image]
+  }
+}
+
+data "aws_subnet" "web" {
+  filter {
+    name   = var.subnet == null ? "default-for-az" : "tag:Name"
+    values = [coalesce(var.subnet, "true")]
   }
 }
 
@@ -65,6 +77,7 @@ resource "aws_instance" "web" {
   count                  = var.instance_count
   ami                    = data.aws_ami.web.id
   instance_type          = var.instance_type
+  subnet_id              = data.aws_subnet.web.id
   key_name               = aws_key_pair.web.key_name
   vpc_security_group_ids = [aws_security_group.web.id]
   user_data              = "#!/bin/sh\necho 'Hello from OpenTofu'\n"

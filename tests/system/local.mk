@@ -15,6 +15,7 @@ LONG_TESTS += %D%/apply/apply_faults.bats %D%/apply/apply_playbook.bats
 # The EC2 endpoint, with real clients.
 TESTS += %D%/ec2/ec2.bats
 LONG_TESTS += %D%/ec2/ec2_faults.bats %D%/ec2/ec2_recovery.bats %D%/ec2/ec2_ansible.bats %D%/ec2/ec2_tofu.bats
+LONG_TESTS += %D%/ec2/ec2_modules.bats
 LONG_TESTS += %D%/ec2/ec2_upgrade.bats
 LONG_TESTS += %D%/ec2/ec2_images.bats
 tests/system/ec2/ec2_tofu.log: TEST_LIMIT_S = 2400

@@ -8,6 +8,7 @@
 #include "cli/ec2/actions/instance_power.h"
 #include "cli/ec2/actions/instances.h"
 #include "cli/ec2/actions/key_pairs.h"
+#include "cli/ec2/actions/metadata_options.h"
 #include "cli/ec2/actions/run_instances.h"
 #include "cli/ec2/actions/snapshots.h"
 #include "cli/ec2/actions/tags.h"
@@ -62,6 +63,7 @@ static const struct ec2_action {
     {"GetConsoleOutput", ec2_get_console_output},
     {"ImportKeyPair", ec2_import_key_pair},
     {"ModifyInstanceAttribute", ec2_modify_instance_attribute},
+    {"ModifyInstanceMetadataOptions", ec2_modify_instance_metadata_options},
     {"ModifyNetworkInterfaceAttribute", ec2_modify_network_interface_attribute},
     {"ModifySecurityGroupRules", ec2_modify_security_group_rules},
     {"ModifyVolume", ec2_modify_volume},
@@ -72,6 +74,8 @@ static const struct ec2_action {
     {"StartInstances", ec2_start_instances},
     {"StopInstances", ec2_stop_instances},
     {"TerminateInstances", ec2_terminate_instances},
+    {"UpdateSecurityGroupRuleDescriptionsEgress", ec2_update_rule_descriptions_egress},
+    {"UpdateSecurityGroupRuleDescriptionsIngress", ec2_update_rule_descriptions_ingress},
 };
 
 /* These need neither records nor the coordinator. */
@@ -154,13 +158,15 @@ static void ec2_call_cleanup(struct ec2_call *call)
     ec2_snapshot_release(call->snapshot);
 }
 
-enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keeper, struct view body,
-                           const char *request_id, struct writer *xml, struct ec2_error *error)
+enum status ec2_action_run(const struct ec2_site *site, struct ec2_keeper *keeper,
+                           struct ec2_caller caller, struct view body, const char *request_id,
+                           struct writer *xml, struct ec2_error *error)
 {
     OWN(ec2_form) struct ec2_form *form = NULL;
     OWN(ec2_call)
     struct ec2_call call = {.site = site,
                             .keeper = keeper,
+                            .caller = caller,
                             .xml = xml,
                             .error = error,
                             .snapshot = ec2_snapshot_take(site->store),

@@ -14,6 +14,7 @@
 
 #include "cli/ec2/service/account.h"
 #include "cli/ec2/service/keeper.h"
+#include "cli/ec2/wire/caller.h"
 #include "cli/ec2/wire/listing.h"
 
 /* There is one account with one VPC. */
@@ -24,6 +25,7 @@
 struct ec2_call {
     const struct ec2_site *site;
     struct ec2_keeper *keeper;
+    struct ec2_caller caller;
     struct ec2_fields in;
     struct writer *xml;
     struct ec2_error *error;

@@ -16,7 +16,7 @@ struct rule_edit {
     Tccp__Ec2Rule rule; /* the one that is being read */
     const char *ip4_parameter;
     Tccp__Ec2Record *replaced; /* by the next rule, if it is not NULL */
-    bool adds;
+    bool adds, describes;
     size_t count;
 };
 
@@ -36,9 +36,13 @@ enum status ec2_rules_check(const Tccp__Ec2Records *records, struct ec2_id id,
 {
     const Tccp__Ec2Record *record;
 
+    TRY(*error->code ? STATUS_REFUSED : STATUS_OK);
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
-        TRY(is_affected(records, record, id.text) ? ec2_firewall_check(records, record, error)
-                                                  : STATUS_OK);
+        if (is_affected(records, record, id.text) &&
+            ec2_firewall_check(records, record, error) != STATUS_OK) {
+            error->lacks_egress = strcmp(error->code, EC2_UNSUPPORTED) == 0;
+            return STATUS_REFUSED;
+        }
     }
     return STATUS_OK;
 }
@@ -160,6 +164,10 @@ static enum status rule_apply(struct rule_edit *edit, const Tccp__Ec2Rule *rule)
             "The group %s such a rule for %s%s.", record ? "already has" : "does not have",
             rule->cidr, rule->source_group_id);
     }
+    if (record && edit->describes) {
+        ec2_string_set(&record->rule->description, rule->description);
+        return STATUS_OK;
+    }
     if (record) {
         ec2_record_remove(edit->records, record);
         return STATUS_OK;
@@ -241,22 +249,56 @@ static enum status permission_read(struct rule_edit *edit, struct ec2_fields fie
     return STATUS_OK;
 }
 
-static enum status rule_ids_read(struct rule_edit *edit)
+static enum status permissions_read(struct rule_edit *edit)
 {
-    struct ec2_call *call = edit->call;
-    const size_t count = ec2_count(call->in, "SecurityGroupRuleId", LIST_LENGTH_MAX);
+    const size_t count = ec2_count(edit->call->in, "IpPermissions", LIST_LENGTH_MAX);
 
     for (size_t i = 0; i < count; i++) {
-        Tccp__Ec2Record *record;
+        TRY(permission_read(edit, ec2_item(edit->call->in, "IpPermissions", i)));
+    }
+    return STATUS_OK;
+}
 
-        TRY(ec2_call_find(call, edit->records, EC2_RULE,
-                          ec2_text_at(call->in, "SecurityGroupRuleId", i), &record));
-        if (strcmp(record->rule->group_id, edit->rule.group_id) != 0 ||
-            record->rule->is_egress != edit->rule.is_egress) {
-            return ec2_fail(call->error, "InvalidSecurityGroupRuleId.NotFound",
-                            "%s belongs to another group or direction.", record->id);
-        }
-        TRY(rule_apply(edit, record->rule));
+/* The older form has one rule at the top of the request. A group without a protocol means all. */
+static enum status plain_rule_read(struct rule_edit *edit)
+{
+    const struct ec2_fields in = edit->call->in;
+    const char *group = ec2_text(in, "SourceSecurityGroupName");
+
+    (void)ec2_choice(in, "SourceSecurityGroupOwnerId", EC2_ACCOUNT);
+    if (group && !ec2_text(in, "IpProtocol")) {
+        edit->rule.protocol = protobuf_string("-1");
+        edit->rule.from_port = edit->rule.to_port = -1;
+    } else if (group || ec2_text(in, "CidrIp")) {
+        TRY(ports_read(edit, in));
+    }
+    if (group) {
+        return source_group_read(edit, in, group);
+    }
+    return ec2_text(in, "CidrIp") ? range_read(edit, in, false) : STATUS_OK;
+}
+
+static enum status rule_id_apply(struct rule_edit *edit, const char *id, const char *description)
+{
+    Tccp__Ec2Record *record;
+    Tccp__Ec2Rule rule;
+
+    TRY(ec2_call_find(edit->call, edit->records, EC2_RULE, id, &record));
+    rule = *record->rule;
+    if (strcmp(rule.group_id, edit->rule.group_id) != 0 || rule.is_egress != edit->rule.is_egress) {
+        return ec2_fail(edit->call->error, "InvalidSecurityGroupRuleId.NotFound",
+                        "%s belongs to another group or direction.", record->id);
+    }
+    rule.description = protobuf_string(description);
+    return rule_apply(edit, &rule);
+}
+
+static enum status rule_ids_read(struct rule_edit *edit)
+{
+    const size_t count = ec2_count(edit->call->in, "SecurityGroupRuleId", LIST_LENGTH_MAX);
+
+    for (size_t i = 0; i < count; i++) {
+        TRY(rule_id_apply(edit, ec2_text_at(edit->call->in, "SecurityGroupRuleId", i), ""));
     }
     return STATUS_OK;
 }
@@ -276,7 +318,6 @@ static enum status edit_begin(struct rule_edit *edit, struct ec2_change *change)
 
 static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress)
 {
-    const size_t count = ec2_count(call->in, "IpPermissions", LIST_LENGTH_MAX);
     struct rule_edit edit = {.call = call, .ip4_parameter = "CidrIp", .adds = adds};
     OWN(ec2_change) struct ec2_change change = {0};
 
@@ -284,20 +325,38 @@ static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress
     edit.rule.is_egress = is_egress;
     ec2_tags_expect(call, "security-group-rule");
     ec2_xml_open(call->xml, "securityGroupRuleSet");
-    for (size_t i = 0; i < count; i++) {
-        TRY(permission_read(&edit, ec2_item(call->in, "IpPermissions", i)));
-    }
+    TRY(permissions_read(&edit));
     TRY(adds ? STATUS_OK : rule_ids_read(&edit));
-    if (ec2_text(call->in, "CidrIp")) {
-        TRY(ports_read(&edit, call->in));
-        TRY(range_read(&edit, call->in, false));
-    }
+    TRY(plain_rule_read(&edit));
     ec2_xml_close(call->xml, "securityGroupRuleSet");
     if (edit.count == 0) {
         return ec2_fail(call->error, "MissingParameter",
                         "A rule needs a range of addresses or a group.");
     }
     return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
+}
+
+static enum status descriptions_update(struct ec2_call *call, bool is_egress)
+{
+    const size_t count = ec2_count(call->in, "SecurityGroupRuleDescription", LIST_LENGTH_MAX);
+    struct rule_edit edit = {.call = call, .ip4_parameter = "CidrIp", .describes = true};
+    OWN(ec2_change) struct ec2_change change = {0};
+
+    TRY(edit_begin(&edit, &change));
+    edit.rule.is_egress = is_egress;
+    TRY(permissions_read(&edit));
+    for (size_t i = 0; i < count; i++) {
+        const struct ec2_fields item = ec2_item(call->in, "SecurityGroupRuleDescription", i);
+
+        TRY(rule_id_apply(&edit, ec2_required(item, "SecurityGroupRuleId"),
+                          ec2_line(item, "Description")));
+    }
+    if (edit.count == 0) {
+        return ec2_fail(call->error, "MissingParameter",
+                        "Name a rule in IpPermissions or SecurityGroupRuleDescription.");
+    }
+    ec2_xml_flag(call->xml, "return", true);
+    return ec2_call_commit(call, &change);
 }
 
 enum status ec2_modify_security_group_rules(struct ec2_call *call)
@@ -344,4 +403,14 @@ enum status ec2_revoke_security_group_egress(struct ec2_call *call)
 enum status ec2_revoke_security_group_ingress(struct ec2_call *call)
 {
     return rules_change(call, false, false);
+}
+
+enum status ec2_update_rule_descriptions_egress(struct ec2_call *call)
+{
+    return descriptions_update(call, true);
+}
+
+enum status ec2_update_rule_descriptions_ingress(struct ec2_call *call)
+{
+    return descriptions_update(call, false);
 }

@@ -9,6 +9,8 @@ enum status ec2_authorize_security_group_ingress(struct ec2_call *call);
 enum status ec2_modify_security_group_rules(struct ec2_call *call);
 enum status ec2_revoke_security_group_egress(struct ec2_call *call);
 enum status ec2_revoke_security_group_ingress(struct ec2_call *call);
+enum status ec2_update_rule_descriptions_egress(struct ec2_call *call);
+enum status ec2_update_rule_descriptions_ingress(struct ec2_call *call);
 
 /* Commits a change to a group or to an instance's groups, whose id this is. It fails if TCCP cannot
  * enforce the result, and returns when the coordinator has the new rules of all affected VMs. */

@@ -1,9 +1,12 @@
 #include "cli/ec2/actions/instances.h"
 
 #include "cli/ec2/actions/catalog.h"
+#include "cli/ec2/actions/metadata_options.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/instance_types.h"
 #include "cli/ec2/model/team.h"
+
+#include "lib/client/vm/vm_private.h"
 
 #define INSTANCE_NOT_FOUND "InvalidInstanceID.NotFound"
 
@@ -22,8 +25,13 @@ void ec2_state_write(struct ec2_listing *listing, const char *element, enum ec2_
     ec2_xml_close(listing->xml, element);
 }
 
+/* Terraform replaces an instance whose `security_groups` differ from the names here, and its launch
+ * does not tell them from `vpc_security_group_ids`. Every action accepts a group's id as its name,
+ * so Terraform gets back the words that it has used. */
 void ec2_group_set_write(struct ec2_call *call, const Tccp__Ec2Instance *instance)
 {
+    const bool shows_ids = call->caller.is_terraform && instance->has_groups_by_id;
+
     ec2_xml_open(call->xml, "groupSet");
     for (size_t i = 0; i < instance->n_group_ids; i++) {
         const Tccp__Ec2Record *group =
@@ -33,7 +41,8 @@ void ec2_group_set_write(struct ec2_call *call, const Tccp__Ec2Instance *instanc
         ec2_xml_open(call->xml, "item");
         ec2_field(&call->listing, "groupId", "group-id", instance->group_ids[i]);
         ec2_field(&call->listing, NULL, "instance.group-id", instance->group_ids[i]);
-        ec2_field(&call->listing, "groupName", "group-name", name);
+        ec2_xml_text(call->xml, "groupName", shows_ids ? instance->group_ids[i] : name);
+        ec2_field(&call->listing, NULL, "group-name", name);
         ec2_field(&call->listing, NULL, "instance.group-name", name);
         ec2_xml_close(call->xml, "item");
     }
@@ -59,20 +68,35 @@ static bool has_nic(const Tccp__Ec2Instance *instance, const Tccp__VmStatus *vm)
 
 /* The fields that an instance shares with its NIC. */
 static void addresses_write(struct ec2_call *call, const Tccp__Ec2Instance *instance,
-                            const Tccp__CardStatus *card)
+                            const Tccp__VmStatus *vm)
 {
+    const Tccp__CardStatus *card = card_of(vm);
     struct ec2_listing *listing = &call->listing;
 
     ec2_field(listing, "subnetId", "subnet-id",
               ec2_subnet_id(card ? card->network : instance->network).text);
     ec2_field(listing, "vpcId", "vpc-id", EC2_VPC);
-    ec2_field(listing, "privateIpAddress", "private-ip-address",
-              card ? text_or_null(card->address) : NULL);
-    /* Instances have no DNS names, but Ansible's inventory skips those that show none. */
-    ec2_field(listing, "privateDnsName", "private-dns-name",
-              card ? text_or_null(*card->address ? card->address : card->address6) : NULL);
+    if (card && *vm->private_network) {
+        ec2_field(listing, "privateIpAddress", "private-ip-address", vm->private_address);
+        ec2_field(listing, "privateDnsName", "private-dns-name", vm_private_name(vm).text);
+    } else if (card) {
+        ec2_field(listing, "privateIpAddress", "private-ip-address", text_or_null(card->address));
+        /* It has no DNS name, but Ansible's inventory skips the instances that show none. */
+        ec2_field(listing, "privateDnsName", "private-dns-name",
+                  text_or_null(*card->address ? card->address : card->address6));
+    }
     ec2_field(listing, "ipv6Address", "ipv6-address", card ? text_or_null(card->address6) : NULL);
     ec2_xml_flag(call->xml, "sourceDestCheck", true);
+}
+
+/* A member of a private network is reached from outside at its NIC's address. The NIC shows no
+ * association for it, or Terraform would take it for `associate_public_ip_address`. */
+static void outer_address_write(struct ec2_listing *listing, const Tccp__VmStatus *vm)
+{
+    if (card_of(vm) && *vm->private_network) {
+        ec2_field(listing, "ipAddress", "ip-address", card_of(vm)->address);
+        ec2_field(listing, "dnsName", "dns-name", card_of(vm)->address);
+    }
 }
 
 static void nic_write(struct ec2_call *call, const Tccp__Ec2Record *record,
@@ -85,7 +109,7 @@ static void nic_write(struct ec2_call *call, const Tccp__Ec2Record *record,
               ec2_id_derive("eni-", record->id).text);
     ec2_field(listing, "status", "status", "in-use");
     ec2_field(listing, "macAddress", "mac-address", card ? card->mac : NULL);
-    addresses_write(call, record->instance, card);
+    addresses_write(call, record->instance, vm);
     ec2_group_set_write(call, record->instance);
     ec2_xml_open(call->xml, "attachment");
     ec2_field(listing, "instanceId", "attachment.instance-id", record->id);
@@ -172,14 +196,17 @@ void ec2_instance_write(struct ec2_call *call, const Tccp__Ec2Record *record)
     ec2_field(listing, "clientToken", "client-token", text_or_null(record->client_token));
     ec2_field(listing, "architecture", "architecture", "x86_64");
     ec2_xml_time(call->xml, "launchTime", record->created_at_s);
+    ec2_metadata_options_write(call->xml, "metadataOptions", instance);
     ec2_xml_open(call->xml, "placement");
     ec2_field(listing, "availabilityZone", "availability-zone", call->zone);
-    writer_view(call->xml,
-                view_string("<tenancy>default</tenancy></placement>"
-                            "<monitoring><state>disabled</state></monitoring>"
-                            "<ebsOptimized>false</ebsOptimized><rootDeviceType>ebs</rootDeviceType>"
-                            "<rootDeviceName>" EC2_ROOT_DEVICE
-                            "</rootDeviceName><blockDeviceMapping>"));
+    writer_view(
+        call->xml,
+        view_string("<tenancy>default</tenancy></placement>"
+                    "<monitoring><state>disabled</state></monitoring>"
+                    "<enclaveOptions><enabled>false</enabled></enclaveOptions>"
+                    "<hibernationOptions><configured>false</configured></hibernationOptions>"
+                    "<ebsOptimized>false</ebsOptimized><rootDeviceType>ebs</rootDeviceType>"
+                    "<rootDeviceName>" EC2_ROOT_DEVICE "</rootDeviceName><blockDeviceMapping>"));
     mapping_write(call, record, ec2_id_derive("vol-", record->id).text);
     for (size_t i = 0; vm && i < vm->n_second_disks; i++) {
         mapping_write(call, record, ec2_id_derive("vol-", vm->second_disks[i]->name).text);
@@ -189,7 +216,8 @@ void ec2_instance_write(struct ec2_call *call, const Tccp__Ec2Record *record)
         ec2_xml_open(call->xml, "item");
         nic_write(call, record, vm);
         writer_view(call->xml, view_string("</item></networkInterfaceSet>"));
-        addresses_write(call, instance, card_of(vm));
+        addresses_write(call, instance, vm);
+        outer_address_write(listing, vm);
     } else {
         ec2_xml_close(call->xml, "networkInterfaceSet");
     }
@@ -246,7 +274,8 @@ enum status ec2_describe_instances(struct ec2_call *call)
         "block-device-mapping.volume-id client-token group-id group-name image-id instance-id "
         "instance-state-code instance-state-name instance-type instance.group-id "
         "instance.group-name "
-        "ipv6-address key-name owner-id private-ip-address subnet-id tag-key vpc-id"};
+        "ip-address ipv6-address key-name owner-id private-dns-name private-ip-address subnet-id "
+        "tag-key vpc-id"};
     const Tccp__Ec2Record *record;
 
     TRY(instances_list(call, &kind));

@@ -4,6 +4,7 @@
 #include "cli/ec2/actions/group_rules.h"
 #include "cli/ec2/actions/groups.h"
 #include "cli/ec2/actions/instances.h"
+#include "cli/ec2/actions/metadata_options.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/actions/volumes.h"
 #include "cli/ec2/model/instance_types.h"
@@ -11,8 +12,10 @@
 #include "cli/ec2/model/team.h"
 #include "cli/ec2/service/images.h"
 
+#include "lib/base/log.h"
 #include "lib/client/vm/owned_labels.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 
 enum { RUN_COUNT_MAX = 50, MAPPING_COUNT_MAX = 64, PAUSE_MS = 5 };
@@ -22,10 +25,11 @@ struct run_request {
     struct ec2_fields nic;
     struct bytes user_data;
     struct digest image;
-    char network[NAME_LENGTH_MAX + 1];
+    char network[NAME_LENGTH_MAX + 1], private_network[NAME_LENGTH_MAX + 1];
     Tccp__Ec2Instance instance; /* These two are copied for each instance, and own nothing. */
     Tccp__Ec2Volume boot_volume;
     size_t min_count, max_count, count;
+    size_t group_id_count, group_name_count;
     bool is_retry;
     struct ec2_id ids[RUN_COUNT_MAX];
 };
@@ -76,6 +80,17 @@ static void boot_volume_read(struct run_request *run)
     run->instance.disk_size = run->boot_volume.size_gib << 30;
 }
 
+static void group_words_count(struct run_request *run, struct ec2_fields fields, const char *list)
+{
+    for (size_t i = ec2_count(fields, list, EC2_INSTANCE_GROUP_COUNT_MAX); i-- > 0;) {
+        if (view_begins_with(view_string(ec2_text_at(fields, list, i)), "sg-")) {
+            run->group_id_count++;
+        } else {
+            run->group_name_count++;
+        }
+    }
+}
+
 static enum status parameters_read(struct run_request *run)
 {
     const struct ec2_fields in = run->call->in;
@@ -95,6 +110,12 @@ static enum status parameters_read(struct run_request *run)
     instance->key_name = protobuf_string(ec2_line(in, "KeyName"));
     instance->disables_termination = ec2_flag(in, "DisableApiTermination");
     instance->disables_stop = ec2_flag(in, "DisableApiStop");
+    group_words_count(run, in, "SecurityGroup");
+    group_words_count(run, in, "SecurityGroupId");
+    group_words_count(run, run->nic, "SecurityGroupId");
+    instance->has_groups_by_id =
+        run->call->caller.is_terraform && run->group_id_count > 0 && run->group_name_count == 0;
+    ec2_metadata_options_read(run->call, ec2_member(in, "MetadataOptions"), instance);
     return ec2_type_check(run->call, instance->type);
 }
 
@@ -121,8 +142,64 @@ static enum status image_read(struct run_request *run, const char *subnet_id)
                            settings->network_count > 0 ? settings->networks[0] : NULL, &network));
     (void)snprintf(run->network, sizeof run->network, "%s", network);
     run->instance.network = run->network;
+    (void)snprintf(run->private_network, sizeof run->private_network, "%s",
+                   settings->policy.private_network);
+    run->instance.private_network = run->private_network;
+    TRY(*run->private_network ? ec2_cloud_list_vms(&call->cloud, NULL) : STATUS_OK);
     run->instance.address_count = ec2_network_address_count(call, network);
     return ec2_cloud_check(&call->cloud, owned_labels_require_level(call->cloud.session));
+}
+
+/* NULL, or why Terraform might replace this instance at every run. */
+static const char *instability_of(const struct run_request *run, const char *subnet_id)
+{
+    if (!subnet_id && *run->network) {
+        return "Set subnet_id. Without it, the provider does not send associate_public_ip_address, "
+               "and would replace the instance at every run if that is true.";
+    }
+    if (run->group_id_count > 0 && run->group_name_count > 0) {
+        return "Put all groups into vpc_security_group_ids. With both names and ids, the "
+               "provider would replace the instance at every run.";
+    }
+    return NULL;
+}
+
+/* Release 0.4.0 has accepted these launches, so they are refused only on request. */
+static enum status stability_check(const struct run_request *run, const char *subnet_id)
+{
+    static _Atomic(const char *) last_warning;
+    const char *advice = run->call->caller.is_terraform ? instability_of(run, subnet_id) : NULL;
+
+    if (advice && run->call->site->requires_subnet) {
+        return ec2_fail(run->call->error, "InvalidParameterCombination", "%s", advice);
+    }
+    if (advice && atomic_exchange(&last_warning, advice) != advice) {
+        log_event(LOG_WARNING, "unstable-launch",
+                  "detail=\"%s --require-subnet refuses such launches.\"", advice);
+    }
+    return STATUS_OK;
+}
+
+/* A private network has one first owner, so another key would get a second one of the same name. */
+static enum status private_network_check(const struct run_request *run,
+                                         const Tccp__Ec2Records *records)
+{
+    const char *name = run->private_network;
+    const Tccp__Ec2Record *record;
+
+    for (size_t cursor = 0; *name && (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        const Tccp__VmStatus *vm = ec2_cloud_vm(&run->call->cloud, record);
+
+        if (!record->instance->terminates && strcmp(record->creator, records->own_key) != 0 &&
+            strcmp(vm ? vm->private_network : record->instance->private_network, name) == 0) {
+            return ec2_fail(run->call->error, "OperationNotPermitted",
+                            "%s is in the private network %s of the key %s, which a VM of another "
+                            "key cannot join. Launch through an endpoint with that key, or use an "
+                            "image whose file names another network.",
+                            record->id, name, record->creator);
+        }
+    }
+    return STATUS_OK;
 }
 
 static enum status instance_add(struct run_request *run, Tccp__Ec2Records *records)
@@ -196,6 +273,8 @@ static enum status instances_store(struct run_request *run)
                    : STATUS_OK;
     }
     TRY(ec2_doubt_check(change.records, "launch an instance", call->error));
+    TRY(stability_check(run, subnet_id));
+    TRY(private_network_check(run, change.records));
     while (run->count < run->max_count) {
         TRY(instance_add(run, change.records));
     }

@@ -19,6 +19,7 @@ struct ec2_site {
     size_t leaving_count;       /* `team remove` also trusts the keys that it removes */
     struct digest leaving[EC2_MEMBER_COUNT_MAX];
     bool may_adopt;
+    bool requires_subnet; /* refuses launches that Terraform might replace at every run */
     struct ec2_store *store;
 };
 

@@ -22,8 +22,7 @@ struct sigv4_authorization {
     struct digest signature;
 };
 
-/* NULL unless there is exactly one header of that name. */
-static const char *header_find(const struct ec2_request *request, const char *name)
+const char *ec2_header_find(const struct ec2_request *request, const char *name)
 {
     const char *value = NULL;
 
@@ -101,7 +100,7 @@ static bool canonical_request_hash(const struct ec2_request *request,
     characters_replace(names, ' ', ';');
     writer_format(&canonical, "POST\n/\n\n");
     for (const char *name; (name = strsep(&rest, " "));) {
-        const char *value = header_find(request, name);
+        const char *value = ec2_header_find(request, name);
 
         if (!value) {
             return false;
@@ -141,12 +140,12 @@ enum status ec2_signature_check(const struct ec2_request *request,
                                 const struct ec2_credentials *credentials, uint64_t time_s,
                                 struct ec2_error *error)
 {
-    const char *timestamp = header_find(request, "x-amz-date");
+    const char *timestamp = ec2_header_find(request, "x-amz-date");
     struct sigv4_authorization authorization = {.access_key = ""};
     struct digest request_hash;
     uint64_t signed_at_s;
 
-    if (!authorization_read(header_find(request, "authorization"), &authorization) ||
+    if (!authorization_read(ec2_header_find(request, "authorization"), &authorization) ||
         !timestamp_read(timestamp, &signed_at_s) ||
         strncmp(timestamp, authorization.date, DATE_LENGTH) != 0 ||
         !ec2_words_have(authorization.signed_headers, "host") ||
@@ -166,7 +165,8 @@ enum status ec2_signature_check(const struct ec2_request *request,
         return ec2_fail(error, "AuthFailure", "This endpoint's region is %s, and not %s.",
                         credentials->region, authorization.region);
     }
-    return ec2_words_have("ec2 sts", authorization.service)
+    return ec2_words_have(ec2_header_find(request, EC2_TARGET_HEADER) ? "ssm" : "ec2 sts",
+                          authorization.service)
                ? STATUS_OK
                : ec2_fail(error, "InvalidAction", "tccp-ec2 does not support the service %s.",
                           authorization.service);

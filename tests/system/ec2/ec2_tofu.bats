@@ -105,6 +105,26 @@ END
     rm site/more.tf
 }
 
+@test "what the published modules send is applied, changed in place, and destroyed at the first try" {
+    local before front back
+
+    printf '%s\n' 'image = "../blank"' 'private = "acme"' >images/inner.vm
+    cp "$BATS_TEST_DIRNAME/modules.tf" site/
+    applies -var instance_count=0
+    before=$(tccpctl vm list -o name)
+    applies -var instance_count=0 -var step=2
+    [ "$(tccpctl vm list -o name)" = "$before" ]
+    front=$(tccpctl vm list --label Name=front -o json | jq -r '.[0].addresses[0]')
+    back=$(tccpctl vm list --label Name=back -o json | jq -r '.[0].addresses[0]')
+    vm_has "$(tccpctl vm list --label Name=back -o name)" ".allow | startswith(\"tcp/5432@$front\")"
+    vm_has "$(tccpctl vm list --label Name=front -o name)" ".allow | startswith(\"udp/2@$back\")"
+    [ "$(tofu output -raw back)" = "198.18.${back#10.9.} $back" ]
+    tofu destroy -auto-approve
+    vm_count_is 0
+    [ "$(get groupName DescribeSecurityGroups)" = default ]
+    rm site/modules.tf
+}
+
 @test "ten instances are created at once, and destroyed" {
     applies -var instance_count=10
     vm_count_is 10
