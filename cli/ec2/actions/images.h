@@ -3,8 +3,8 @@
  *
  * Invariant: an image is listed as long as it has a record, or a directory on this machine.
  */
-#ifndef TCCP_CLI_EC2_IMAGE_ACTIONS_H
-#define TCCP_CLI_EC2_IMAGE_ACTIONS_H
+#ifndef TCCP_CLI_EC2_ACTIONS_IMAGES_H
+#define TCCP_CLI_EC2_ACTIONS_IMAGES_H
 
 #include "cli/ec2/actions/call.h"
 
