@@ -1,7 +1,7 @@
 #include "cli/ec2/service/owners.h"
 
 #include "cli/ec2/model/team.h"
-#include "cli/ec2/service/account.h"
+#include "cli/ec2/service/progress.h"
 
 #include "lib/client/disk/disk_find.h"
 #include "lib/client/disk/disk_key.h"
@@ -32,34 +32,31 @@ static enum status draft_edit(const Tccp__Ec2Records *records, const Tccp__Ec2Re
     return STATUS_OK;
 }
 
+struct update {
+    const Tccp__Ec2Records *team;
+    ProtobufCBinaryData disk_id; /* empty for a VM */
+};
+
 /* The members may have changed again. Those who were really added are recorded, so that the next
  * update can remove them. */
+static void update_note(UNUSED Tccp__Ec2Records *records, Tccp__Ec2Record *record,
+                        const void *argument)
+{
+    const struct update *update = argument;
+
+    ec2_owners_record(update->team, record);
+    if (update->disk_id.len > 0) {
+        ec2_bytes_set(&record->volume->disk, protobuf_view(update->disk_id));
+    }
+}
+
 static enum status result_record(struct ec2_cloud *cloud, const Tccp__Ec2Records *records,
                                  const Tccp__Ec2Record *record, ProtobufCBinaryData disk_id)
 {
-    enum status status;
-
-    /* Nobody was added, so the update stays due. */
-    if (records->is_in_doubt) {
-        return STATUS_OK;
-    }
-    do {
-        OWN(ec2_change) struct ec2_change change = {0};
-        Tccp__Ec2Record *present;
-
-        TRY(ec2_account_refresh(cloud));
-        change = ec2_change_begin(cloud->site->store);
-        present = ec2_record_find(change.records, (enum ec2_kind)record->kind_case, record->id);
-        if (!present) {
-            return STATUS_OK;
-        }
-        ec2_owners_record(records, present);
-        if (disk_id.len > 0) {
-            ec2_bytes_set(&present->volume->disk, protobuf_view(disk_id));
-        }
-        status = ec2_change_commit(&change, cloud, EC2_BY_KEEPER);
-    } while (ec2_error_take_conflict(cloud->error));
-    return status;
+    /* In doubt nobody is added, so the update stays due. */
+    return records->is_in_doubt ? STATUS_OK
+                                : ec2_progress_record(cloud, record->id, update_note,
+                                                      &(struct update){records, disk_id});
 }
 
 enum status ec2_vm_owners_update(struct ec2_cloud *cloud, const Tccp__Ec2Records *records,

@@ -7,6 +7,7 @@
 #include "cli/ec2/service/firewalls.h"
 #include "cli/ec2/service/images.h"
 #include "cli/ec2/service/owners.h"
+#include "cli/ec2/service/progress.h"
 #include "cli/ec2/service/team_keys.h"
 
 #include "lib/client/disk/data_disk.h"
@@ -20,26 +21,23 @@
 typedef void record_edit(const struct ec2_task *task, Tccp__Ec2Records *records,
                          Tccp__Ec2Instance *instance, const void *result);
 
-/* A step's result stays true whatever else has changed, so it is recorded again after a conflict.
- */
+struct step_result {
+    const struct ec2_task *task;
+    record_edit *edit;
+    const void *result;
+};
+
+static void result_apply(Tccp__Ec2Records *records, Tccp__Ec2Record *record, const void *argument)
+{
+    const struct step_result *step = argument;
+
+    step->edit(step->task, records, record->instance, step->result);
+}
+
 static enum status result_record(const struct ec2_task *task, record_edit *edit, const void *result)
 {
-    for (;;) {
-        OWN(ec2_change) struct ec2_change change = ec2_change_begin(task->cloud->site->store);
-        const Tccp__Ec2Record *record =
-            ec2_record_find(change.records, EC2_INSTANCE, task->instance->id);
-        enum status status;
-
-        if (!record) {
-            return STATUS_OK;
-        }
-        edit(task, change.records, record->instance, result);
-        status = ec2_change_commit(&change, task->cloud, EC2_BY_KEEPER);
-        if (!ec2_error_take_conflict(task->cloud->error)) {
-            return status;
-        }
-        TRY(ec2_account_refresh(task->cloud));
-    }
+    return ec2_progress_record(task->cloud, task->instance->id, result_apply,
+                               &(struct step_result){task, edit, result});
 }
 
 static void launch_data_drop(Tccp__Ec2Instance *instance)
