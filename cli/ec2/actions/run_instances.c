@@ -70,8 +70,7 @@ static void boot_volume_read(struct run_request *run)
                       ". Add other volumes with CreateVolume and AttachVolume.");
     }
     (void)ec2_choice(mapping, "Ebs.DeleteOnTermination", "true");
-    /* Every disk is encrypted. */
-    (void)ec2_flag(mapping, "Ebs.Encrypted");
+    ec2_encryption_read(run->call, mapping, "Ebs.Encrypted", &run->boot_volume);
     run->boot_volume.type = protobuf_string(ec2_choice(mapping, "Ebs.VolumeType", EC2_VOLUME_TYPES)
                                                 ?: EC2_DEFAULT_VOLUME_TYPE);
     run->boot_volume.size_gib = ec2_size_gib_read(mapping, "Ebs.VolumeSize");

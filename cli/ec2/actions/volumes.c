@@ -26,6 +26,12 @@ uint64_t ec2_size_gib_read(struct ec2_fields fields, const char *name)
     return (uint64_t)ec2_number(fields, name, 1, (int64_t)(DISK_SIZE_MAX >> 30), 0);
 }
 
+void ec2_encryption_read(const struct ec2_call *call, struct ec2_fields fields, const char *name,
+                         Tccp__Ec2Volume *volume)
+{
+    volume->omits_encryption = !ec2_flag(fields, name) && call->caller.is_terraform;
+}
+
 static bool is_attaching(const Tccp__Ec2Records *records, const Tccp__Ec2Record *volume)
 {
     const Tccp__Ec2Record *record =
@@ -122,7 +128,9 @@ static void volume_write(struct ec2_call *call, const struct volume_view *view)
               view->attachment ? "in-use"
               : is_gone        ? "error"
                                : "available");
-    ec2_field(listing, "encrypted", "encrypted", "true");
+    ec2_field(listing,
+              call->caller.is_terraform && record->volume->omits_encryption ? NULL : "encrypted",
+              "encrypted", "true");
     ec2_xml_flag(call->xml, "multiAttachEnabled", false);
     ec2_xml_text(call->xml, "snapshotId", "");
     ec2_xml_time(call->xml, "createTime", record->created_at_s);
@@ -168,8 +176,7 @@ enum status ec2_create_volume(struct ec2_call *call)
 
     (void)ec2_choice(call->in, "AvailabilityZone", call->zone);
     (void)ec2_choice(call->in, "MultiAttachEnabled", "false");
-    /* Every disk is encrypted. */
-    (void)ec2_flag(call->in, "Encrypted");
+    ec2_encryption_read(call, call->in, "Encrypted", &volume);
     if (ec2_text(call->in, "SnapshotId")) {
         return ec2_restore_refuse(call, ec2_text(call->in, "SnapshotId"));
     }

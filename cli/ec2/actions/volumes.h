@@ -23,5 +23,10 @@ enum status ec2_modify_volume(struct ec2_call *call);
 
 /* Returns 0 if the parameter is absent. */
 uint64_t ec2_size_gib_read(struct ec2_fields fields, const char *name);
+/* Every disk is encrypted. But Terraform does not send `encrypted = false`, and would replace the
+ * volume at every run if it read "true". So it is told about encryption only if it has asked for
+ * it. */
+void ec2_encryption_read(const struct ec2_call *call, struct ec2_fields fields, const char *name,
+                         Tccp__Ec2Volume *volume);
 
 #endif

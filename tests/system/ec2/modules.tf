@@ -86,6 +86,7 @@ resource "aws_instance" "back" {
   associate_public_ip_address = false
   tags                        = { Name = "back" }
   enclave_options {}
+  root_block_device { encrypted = false }
 }
 
 resource "aws_instance" "named" {
@@ -97,10 +98,11 @@ resource "aws_instance" "named" {
   ebs_block_device { device_name = "/dev/vda" }
 }
 
-resource "aws_ebs_volume" "encrypted" {
+resource "aws_ebs_volume" "either" {
+  count                = 2
   availability_zone    = aws_instance.front.availability_zone
   size                 = 1
-  encrypted            = true
+  encrypted            = count.index == 0
   multi_attach_enabled = false
 }
 
