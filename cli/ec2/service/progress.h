@@ -1,4 +1,4 @@
-/* Records how far the work on an image or a snapshot has come. */
+/* Records the result of a step of the keeper. */
 #ifndef TCCP_CLI_EC2_PROGRESS_H
 #define TCCP_CLI_EC2_PROGRESS_H
 

@@ -15,8 +15,7 @@
 struct ec2_error {
     char code[64];
     char message[2048];
-    bool is_conflict;  /* Another endpoint has changed the records, so the work is to be done again.
-                        */
+    bool is_conflict;  /* Another endpoint has changed the records, so the work is repeated. */
     bool lacks_egress; /* Nothing was changed, because an instance would have no egress rule. */
 };
 
