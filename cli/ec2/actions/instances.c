@@ -93,9 +93,11 @@ static void addresses_write(struct ec2_call *call, const Tccp__Ec2Instance *inst
  * association for it, or Terraform would take it for `associate_public_ip_address`. */
 static void outer_address_write(struct ec2_listing *listing, const Tccp__VmStatus *vm)
 {
-    if (card_of(vm) && *vm->private_network) {
-        ec2_field(listing, "ipAddress", "ip-address", card_of(vm)->address);
-        ec2_field(listing, "dnsName", "dns-name", card_of(vm)->address);
+    const Tccp__CardStatus *card = card_of(vm);
+
+    if (card && *vm->private_network) {
+        ec2_field(listing, "ipAddress", "ip-address", card->address);
+        ec2_field(listing, "dnsName", "dns-name", card->address);
     }
 }
 
