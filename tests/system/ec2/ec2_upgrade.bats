@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # An endpoint of release 0.4 is upgraded first, and then its coordinator. The tests of this file build on each other.
 # network: its own
+# shellcheck disable=SC2154  # The variables belong to support.bash.
 
 load ec2
 release=$TOP_BUILDDIR/releases/6cb373a0
