@@ -29,6 +29,19 @@ static void members_print(const Tccp__Ec2Records *records, const struct ec2_team
 
 /* --- team --- */
 
+/* A former member is known until it has lost all VMs and disks, so a removal can be repeated. */
+static bool is_known(const Tccp__Ec2Records *records, const struct digest *key_id)
+{
+    const struct hex_short word = hex_short(digest_view(key_id));
+    bool is_found = ec2_member_key(records, word.text).size > 0;
+
+    for (size_t i = 0; !is_found && i < records->n_records; i++) {
+        is_found =
+            ec2_strings_have(records->records[i]->n_owners, records->records[i]->owners, word.text);
+    }
+    return is_found;
+}
+
 static enum status members_change(struct ec2_cloud *cloud, const struct ec2_options *options)
 {
     const struct ec2_site *site = cloud->site;
@@ -38,6 +51,11 @@ static enum status members_change(struct ec2_cloud *cloud, const struct ec2_opti
 
     TRY(ec2_cloud_check(cloud, ec2_team_keys_load(site, client, &keys)));
     for (size_t i = 0; i < site->leaving_count; i++) {
+        if (!is_known(change.former, &site->leaving[i])) {
+            return ec2_fail(cloud->error, EC2_INVALID,
+                            "%s is not a member of the account of the key %s. Check --account.",
+                            options->keys[i], hex_short(digest_view(&site->founder)).text);
+        }
         ec2_member_dismiss(change.records, &site->leaving[i]);
     }
     for (size_t i = 0; options->command == EC2_COMMAND_ADD && i < options->key_count; i++) {
@@ -140,12 +158,8 @@ static enum exit_code leaving_read(struct ec2_site *site, const struct ec2_optio
 {
     for (size_t i = 0; options->command == EC2_COMMAND_REMOVE && i < options->key_count; i++) {
         struct digest *key_id = &site->leaving[site->leaving_count++];
-        OWN(public_key) struct public_key *key = NULL;
 
-        if (hex_decode(options->keys[i], key_id->bytes, SHA256_SIZE) != STATUS_OK) {
-            CLI_TRY(public_key_load(&site->cli.client, options->keys[i], &key));
-            *key_id = public_key_id(key);
-        }
+        CLI_TRY(ec2_key_id_read(site, options->keys[i], key_id));
         /* The others would refuse records whose signer they have stopped trusting. */
         if (digest_equal(key_id, &site->key_id)) {
             return report_usage(&site->cli, "%s is your own key: ask another member to remove it",
@@ -191,7 +205,8 @@ static enum exit_code records_confirm(struct ec2_cloud *cloud, const struct ec2_
     const Tccp__Ec2Records *records = change.records;
 
     if (!records->is_in_doubt) {
-        (void)printf("The account's records need no confirmation.\n");
+        (void)printf("The account of the key %s needs no confirmation. --account names another.\n",
+                     hex_short(digest_view(&cloud->site->founder)).text);
         return EXIT_DONE;
     }
     (void)printf("These records may lack recent changes. An endpoint that has seen later ones "

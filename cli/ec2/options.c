@@ -2,9 +2,9 @@
 
 #include "cli/common/settings.h"
 #include "cli/common/vm_command.h"
+#include "cli/ec2/service/team_keys.h"
 
 #include "lib/client/base/files.h"
-#include "lib/client/base/key_file.h"
 #include "lib/settings/user_key.h"
 
 #include "config.h"
@@ -186,15 +186,14 @@ static enum exit_code identity_read(const struct ec2_arguments *arguments, struc
 
 static enum exit_code account_read(const char *word, struct ec2_site *site)
 {
-    OWN(public_key) struct public_key *key = NULL;
-
     site->key_id = sha256(private_key_spki(site->settings.unlocked_key));
     site->founder = site->key_id;
-    if (word && hex_decode(word, site->founder.bytes, SHA256_SIZE) != STATUS_OK) {
-        CLI_TRY(public_key_load(&site->cli.client, word, &key));
-        site->founder = public_key_id(key);
+    /* A member who forgot it would work on an account of their own, and see no mistake. */
+    if (site->team_directory && !word) {
+        return report_usage(&site->cli, "--team needs --account with the public key of the "
+                                        "account's founder, even if that is yours");
     }
-    return EXIT_DONE;
+    return word ? ec2_key_id_read(site, word, &site->founder) : EXIT_DONE;
 }
 
 /* Each customer of each perimeter has a file for each account. */

@@ -102,11 +102,12 @@ static bool is_named(struct view body, const char *id)
 
 static enum status stray_refuse(struct ec2_call *call, const char *id, struct listed_owner owner)
 {
-    return ec2_fail(call->error, "UnauthorizedOperation",
-                    "%s exists, but this endpoint's account has no record of it. Its first owner "
-                    "is %s. Ask to be added with `tccp-ec2 team add`, and use --account and "
-                    "--team. If the record was lost, its first owner can pass --adopt.",
-                    id, listed_owner_text(owner).text);
+    return ec2_fail(
+        call->error, "UnauthorizedOperation",
+        "%s exists, but this endpoint's account has no record of it. Its first owner is %s. If it "
+        "is a team's, pass that team's --account and --team, once a member has run `tccp-ec2 team "
+        "add` with your key. Otherwise its first owner can rebuild a lost record with --adopt.",
+        id, listed_owner_text(owner).text);
 }
 
 /* A client that is told that an instance or a volume does not exist creates another. So this fails

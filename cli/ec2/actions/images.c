@@ -147,7 +147,8 @@ static enum status name_check(struct ec2_call *call, const Tccp__Ec2Records *rec
         count += !record->image->is_settled;
     }
     if (is_taken) {
-        return ec2_fail(call->error, "InvalidAMIName.Duplicate", "The image '%s' exists already.",
+        return ec2_fail(call->error, "InvalidAMIName.Duplicate",
+                        "The image '%s' exists already. If it has failed, deregister it first.",
                         name);
     }
     return count < EC2_IMAGE_COUNT_MAX

@@ -162,10 +162,12 @@ enum status ec2_snapshotless_check(struct ec2_call *call, const Tccp__Ec2Records
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_VOLUME_SNAPSHOT, &cursor));) {
         if (!record->volume_snapshot->is_deleted &&
             strcmp(record->volume_snapshot->volume_id, volume_id) == 0) {
-            return ec2_fail(call->error, code,
-                            "Unlike in EC2, the snapshot %s would be lost with the volume %s. "
-                            "Delete it first. `tccpctl vm export --snapshot` saves a copy.",
-                            record->id, volume_id);
+            return ec2_fail(
+                call->error, code,
+                "Unlike in EC2, the snapshot %s would be lost with the volume %s. "
+                "Delete it first. `tccpctl vm export VM DIR --snapshot %s` saves a copy. For a "
+                "data volume, first attach it, and run `tccpctl vm snapshot create VM %s`.",
+                record->id, volume_id, record->id, record->id);
         }
     }
     return STATUS_OK;

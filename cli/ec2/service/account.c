@@ -117,10 +117,8 @@ static enum status fetch(struct ec2_cloud *cloud, const Tccp__Ec2Records *known,
 
     request.founder = protobuf_data(digest_view(&cloud->site->founder));
     request.known = known->version;
-    TRY(ec2_cloud_connect(cloud));
-    TRY(ec2_cloud_check_read(
-        cloud, session_ask_if_known(cloud->session, "read the account's records",
-                                    ADMIN_REQUEST(team_document_get, &request), response)));
+    TRY(ec2_cloud_ask_first(cloud, "read the account's records",
+                            ADMIN_REQUEST(team_document_get, &request), response));
     *ret_reply = *response && (*response)->kind_case == TCCP__ADMIN_RESPONSE__KIND_TEAM_DOCUMENT
                      ? *(*response)->team_document
                      : (Tccp__TeamDocumentReply)TCCP__TEAM_DOCUMENT_REPLY__INIT;
@@ -187,12 +185,14 @@ static enum status version_open(struct ec2_cloud *cloud, const Tccp__Ec2Records 
 
     TRY(ec2_cloud_check(cloud, ec2_team_keys_load(site, &ec2_cloud_cli(cloud)->client, &keys)));
     if (ec2_records_open(content, &reader, ret_records, &refusal) != STATUS_OK) {
+        const char *advice =
+            site->team_directory
+                ? " If that is a teammate's, put its file into the directory of --team. If it has "
+                  "to go, pass it to `tccp-ec2 team remove`."
+                : " Pass --account, and --team with a directory of the members' public keys.";
+
         return ec2_fail(cloud->error, NOT_A_MEMBER, "The account's records are refused: %s.%s",
-                        refusal.detail,
-                        refusal.code == REFUSAL_NOT_AUTHORIZED
-                            ? " If that is a teammate's, put its file into the directory that "
-                              "--team names. If it has to go, pass it to `tccp-ec2 team remove`."
-                            : "");
+                        refusal.detail, refusal.code == REFUSAL_NOT_AUTHORIZED ? advice : "");
     }
     /* Only `team remove` trusts this signer, who may have come back through a recovery. */
     *ret_is_suspect = !ec2_team_key_path(&keys, &signer) && !digest_equal(&signer, &site->key_id) &&

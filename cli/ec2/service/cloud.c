@@ -6,6 +6,9 @@
 #include "lib/settings/user_key.h"
 
 #include <stdlib.h>
+#include <uv.h>
+
+enum { BUSY_PAUSE_MS = 100, BUSY_ATTEMPT_COUNT_MAX = 100 };
 
 void ec2_cloud_close(struct ec2_cloud *cloud)
 {
@@ -92,6 +95,26 @@ static enum exit_code session_prepare(struct ec2_cloud *cloud)
 enum status ec2_cloud_connect(struct ec2_cloud *cloud)
 {
     return ec2_cloud_check_read(cloud, session_prepare(cloud));
+}
+
+enum status ec2_cloud_ask_first(struct ec2_cloud *cloud, const char *what,
+                                Tccp__AdminRequest *request, Tccp__AdminResponse **ret_response)
+{
+    for (unsigned attempt = 1;; attempt++) {
+        enum exit_code result;
+
+        TRY(ec2_cloud_connect(cloud));
+        result = session_ask_if_known(cloud->session, what, request, ret_response);
+        if (result == EXIT_DONE || session_refusal(cloud->session) != REFUSAL_LIMIT ||
+            attempt == BUSY_ATTEMPT_COUNT_MAX) {
+            return ec2_cloud_check_read(cloud, result);
+        }
+        admin_response_cleanup(ret_response);
+        *ret_response = NULL;
+        client_session_close(TAKE(cloud->session));
+        cloud->failure = (struct client_failure){.code = NULL};
+        uv_sleep(BUSY_PAUSE_MS);
+    }
 }
 
 static enum status list_prepare(struct ec2_cloud *cloud, Tccp__AdminResponse **list)

@@ -35,6 +35,11 @@ WARN_UNUSED enum status ec2_cloud_check_read(struct ec2_cloud *cloud, enum exit_
 
 /* Opens the session if necessary, and restarts its timeout. */
 WARN_UNUSED enum status ec2_cloud_connect(struct ec2_cloud *cloud);
+/* Connects, and waits while the key has as many connections as the coordinator allows. A member
+ * that does not know the request is no failure. */
+WARN_UNUSED enum status ec2_cloud_ask_first(struct ec2_cloud *cloud, const char *what,
+                                            Tccp__AdminRequest *request,
+                                            Tccp__AdminResponse **ret_response);
 /* Each of these connects, and replaces an earlier list.
  * With an instance, only that instance's VM is listed. */
 WARN_UNUSED enum status ec2_cloud_list_vms(struct ec2_cloud *cloud,

@@ -220,6 +220,12 @@ static enum status launch(const struct ec2_task *task)
     }
     /* The cause may be an earlier attempt that has succeeded after all. */
     failure = TAKE(*cloud->error);
+    if (strstr(failure.message, "--signed-by")) {
+        const size_t length = strlen(failure.message);
+
+        (void)snprintf(failure.message + length, sizeof failure.message - length,
+                       ". In the AMI's file, that is the line signed-by = \"FILE.pub\".");
+    }
     TRY(ec2_cloud_list_vms(cloud, task->instance));
     return ec2_cloud_candidate(cloud, task->instance) ? STATUS_OK
                                                       : result_record(task, end_set, &failure);

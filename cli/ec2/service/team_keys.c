@@ -1,5 +1,7 @@
 #include "cli/ec2/service/team_keys.h"
 
+#include "lib/base/text.h"
+#include "lib/client/base/files.h"
 #include "lib/client/base/key_file.h"
 
 #include <dirent.h>
@@ -52,6 +54,31 @@ enum exit_code ec2_team_keys_load(const struct ec2_site *site, const struct clie
     }
     (void)closedir(directory);
     return result;
+}
+
+enum exit_code ec2_key_id_read(const struct ec2_site *site, const char *word, struct digest *ret_id)
+{
+    OWN(ec2_team_keys) struct ec2_team_keys keys = {0};
+    OWN(public_key) struct public_key *key = NULL;
+
+    if (hex_decode(word, ret_id->bytes, SHA256_SIZE) == STATUS_OK) {
+        return EXIT_DONE;
+    }
+    if (file_exists(word)) {
+        CLIENT_TRY(public_key_load(&site->cli.client, word, &key));
+        *ret_id = public_key_id(key);
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(ec2_team_keys_load(site, &site->cli.client, &keys));
+    for (size_t i = 0; i <= keys.count; i++) {
+        *ret_id = i < keys.count ? public_key_id(keys.files[i].key) : site->key_id;
+        if (strcasecmp(word, hex_short(digest_view(ret_id)).text) == 0) {
+            return EXIT_DONE;
+        }
+    }
+    return client_fail_usage(
+        &site->cli.client, "a key is named by its file NAME.key.pub, by its id, or by the first 16 "
+                           "digits of an id in --team, and this word is none of those");
 }
 
 const char *ec2_team_key_path(const struct ec2_team_keys *keys, const struct digest *key_id)

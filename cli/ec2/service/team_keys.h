@@ -23,6 +23,9 @@ DEFINE_OWN_VALUE(ec2_team_keys, ec2_team_keys_free)
 /* *keys starts as zeroes, and must be freed in either case. */
 enum exit_code ec2_team_keys_load(const struct ec2_site *site, const struct client_context *client,
                                   struct ec2_team_keys *keys);
+/* Reads a key id, the first 16 digits of a trusted key's, or the path of a public key. */
+enum exit_code ec2_key_id_read(const struct ec2_site *site, const char *word,
+                               struct digest *ret_id);
 /* `keys` is a struct ec2_team_keys. */
 bool ec2_team_keys_have(const void *keys, const struct digest *key_id);
 /* These return the file of a key, or NULL if there is none. */

@@ -133,7 +133,7 @@ console_has() {
     run ! grep -raq hidden-from-the-operator tc1
     endpoint_kill
     rm ec2.state
-    endpoint_start --grace 1h --team team
+    endpoint_start --grace 1h --account carol.key.pub --team team
     instance_is "$(<web)" running
     [ "$(get keyName DescribeKeyPairs)" = mine ]
     [ "$(get device DescribeVolumes Filter.1.Name=tag-key Filter.1.Value.1=use)" = /dev/sdf ]
@@ -150,7 +150,7 @@ console_has() {
     cp carol.key.pub bob.key.pub team
     run -1 member bob tccp-ec2 team list --account carol.key.pub --team team
     [[ $output == *"is not a member"* ]]
-    tccp-ec2 team add bob.key.pub --team team --state ec2.state | grep team/bob.key.pub
+    tccp-ec2 team add bob.key.pub --account carol.key.pub --team team --state ec2.state | grep team/bob.key.pub
     run -1 member bob tccp-ec2 team list --account carol.key.pub
     [[ $output == *"signed by the key"*--team* ]]
     member_start bob --account carol.key.pub --team team
@@ -178,9 +178,24 @@ console_has() {
     [ "$(get status DescribeVolumes "VolumeId.1=$(<volume)")" = available ]
 }
 
+@test "an image of a signer who is no member is launched only if its file names that signer" {
+    member_admit dave
+    member dave tccpctl image seal raw --out daves --vcpu 1 --memory 64M
+    echo 'image = "../daves"' >images/daves.vm
+    fails_with OperationNotPermitted RunInstances "ImageId=$(image_id daves)" InstanceType=t2.nano | grep 'signed-by ='
+    echo 'signed-by = "../dave.key.pub"' >>images/daves.vm
+    instance_run daves >other
+    becomes "$(<other)" running
+    api TerminateInstances "InstanceId.1=$(<other)" Force=true
+    eventually 60 ec2 -- vm_count_is 1
+}
+
 @test "a removed member loses the records, the VMs and the disks" {
+    run -64 tccp-ec2 team remove bob.key.pub --team team
+    run -1 tccp-ec2 team remove dave.key.pub --account carol.key.pub --team team --state ec2.state
+    [[ $output == *"is not a member"* ]]
     rm team/bob.key.pub
-    tccp-ec2 team remove bob.key.pub --team team --state ec2.state
+    tccp-ec2 team remove bob.key.pub --account carol.key.pub --team team --state ec2.state
     run -1 member bob tccp-ec2 team list --account carol.key.pub --team team
     [ "$(member bob tccpctl vm list -o json | jq length)" = 0 ]
     [ "$(tccpctl vm owner list "$(<web)" -o json | grep -c bob)" = 0 ]
@@ -190,5 +205,5 @@ console_has() {
 @test "a termination lets the guest shut down, and keeps its disk for a rescue" {
     api TerminateInstances "InstanceId.1=$(<web)"
     becomes "$(<web)" terminated
-    eventually 30 n1 n2 -- kept_count_is 6
+    eventually 30 n1 n2 -- kept_count_is 7
 }

@@ -40,7 +40,7 @@ store_login() {
 }
 
 restart() {
-    endpoint_start --team team --grace "${1:-2m}"
+    endpoint_start --account carol.key.pub --team team --grace "${1:-2m}"
 }
 
 script() {
@@ -259,17 +259,25 @@ copy_run() {
     member_admit bob
     store_login bob
     cp carol.key.pub bob.key.pub team
-    tccp-ec2 team add bob.key.pub --team team --state ec2.state
+    tccp-ec2 team add bob.key.pub --account carol.key.pub --team team --state ec2.state
     mkdir bob.images
     member_start bob --account carol.key.pub --team team --images bob.images
     member bob image_is "$(<golden)" available
     member bob fails_with InvalidAMIID.NotFound RunInstances "ImageId=$(<golden)" | grep "copy the directory $(<golden)"
     cp -a "images/$(<golden)" bob.images
+    # The image has its source's private network, which is carol's while she has an instance in it.
+    member bob fails_with OperationNotPermitted RunInstances "ImageId=$(<golden)" | grep 'private network inner'
+    api StopInstances "InstanceId.1=$(<web)" Force=true
+    becomes "$(<web)" stopped
+    tccpctl vm policy set "$(<web)" --private none --yes
+    api StartInstances "InstanceId.1=$(<web)"
+    becomes "$(<web)" running
     member bob copy_run >bobs
     member bob becomes "$(<bobs)" running
     eventually 180 n1 -- member bob console_has "$(<bobs)" 'marker is first.'
     fails_with DependencyViolation DeregisterImage "ImageId=$(<golden)"
     member bob erase "$(<bobs)"
+    eventually 180 n1 -- console_has "$(<web)" marked
 }
 
 @test "a deregistered image is listed until it has left all machines and the store" {

@@ -147,8 +147,8 @@ request_is_open() {
     member_admit bob
     endpoint_kill
     cp carol.key.pub bob.key.pub team
-    tccp-ec2 team add bob.key.pub --team team --state ec2.state
-    endpoint_start --team team
+    tccp-ec2 team add bob.key.pub --account carol.key.pub --team team --state ec2.state
+    endpoint_start --account carol.key.pub --team team
     member_start bob --account carol.key.pub --team team
     member bob fails_with OperationNotPermitted RunInstances "ImageId=$(image_id inner)" | grep "$id.*acme"
     member bob as_provider 1 fails_with InvalidParameterCombination RunInstances "ImageId=$(image_id blank)"
