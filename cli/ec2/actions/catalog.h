@@ -1,4 +1,4 @@
-/* The images, instance types, subnets, and what is constant. */
+/* The instance types, subnets, and what is constant. */
 #ifndef TCCP_CLI_EC2_CATALOG_H
 #define TCCP_CLI_EC2_CATALOG_H
 
@@ -6,7 +6,6 @@
 
 enum status ec2_describe_addresses(struct ec2_call *call);
 enum status ec2_describe_availability_zones(struct ec2_call *call);
-enum status ec2_describe_images(struct ec2_call *call);
 enum status ec2_describe_instance_types(struct ec2_call *call);
 enum status ec2_describe_regions(struct ec2_call *call);
 enum status ec2_describe_subnets(struct ec2_call *call);
@@ -21,5 +20,7 @@ struct ec2_id ec2_subnet_id(const char *network);
  * The result is "" if the perimeter has no network. */
 WARN_UNUSED enum status ec2_network_choose(struct ec2_call *call, const char *subnet_id,
                                            const char *preferred, const char **ret_network);
+/* How many addresses a NIC gets on this network. The networks must have been listed. */
+uint32_t ec2_network_address_count(const struct ec2_call *call, const char *name);
 
 #endif

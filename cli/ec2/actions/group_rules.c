@@ -4,6 +4,7 @@
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/plan.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 
 #include <strings.h>
 
@@ -15,17 +16,47 @@ struct rule_edit {
     Tccp__Ec2Rule rule; /* the one that is being read */
     const char *ip4_parameter;
     Tccp__Ec2Record *replaced; /* by the next rule, if it is not NULL */
-    bool adds;
+    bool adds, describes;
     size_t count;
 };
 
-static bool is_affected(const Tccp__Ec2Record *record, const char *id)
+static bool is_affected(const Tccp__Ec2Records *records, const Tccp__Ec2Record *record,
+                        const char *id)
 {
     const Tccp__Ec2Instance *instance = record->instance;
 
     return !instance->terminates &&
            (strcmp(record->id, id) == 0 ||
-            ec2_strings_have(instance->n_group_ids, instance->group_ids, id));
+            ec2_strings_have(instance->n_group_ids, instance->group_ids, id) ||
+            ec2_rules_name_groups(records, record) || ec2_is_named_by_rules(records, record));
+}
+
+enum status ec2_rules_check(const Tccp__Ec2Records *records, struct ec2_id id,
+                            struct ec2_error *error)
+{
+    const Tccp__Ec2Record *record;
+
+    TRY(*error->code ? STATUS_REFUSED : STATUS_OK);
+    for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        if (is_affected(records, record, id.text) &&
+            ec2_firewall_check(records, record, error) != STATUS_OK) {
+            error->lacks_egress = strcmp(error->code, EC2_UNSUPPORTED) == 0;
+            return STATUS_REFUSED;
+        }
+    }
+    return STATUS_OK;
+}
+
+static bool is_late(const struct ec2_call *call, const Tccp__Ec2Record *record)
+{
+    const Tccp__Ec2Records *records = call->snapshot->records;
+    const Tccp__VmStatus *vm = ec2_cloud_vm(&call->cloud, record);
+
+    if (!vm) {
+        return record->instance->vm.len > 0 && !ec2_is_administered(records, record);
+    }
+    return (ec2_steps_due(records, record, vm, now_s()) &
+            (1U << EC2_STEP_ALLOW | 1U << EC2_STEP_ADDRESS)) != 0;
 }
 
 /* Sets *ret_late to an instance whose VM has other rules, or to NULL. */
@@ -37,9 +68,7 @@ static enum status late_instances_wake(struct ec2_call *call, const char *id, co
     *ret_late = NULL;
     TRY(ec2_cloud_list_vms(&call->cloud, NULL));
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
-        if (is_affected(record, id) &&
-            ec2_steps_due(records, record, ec2_cloud_vm(&call->cloud, record), now_s()) &
-                1U << EC2_STEP_ALLOW) {
+        if (is_affected(records, record, id) && is_late(call, record)) {
             ec2_keeper_wake(call->keeper, record->id);
             *ret_late = record->id;
         }
@@ -49,16 +78,10 @@ static enum status late_instances_wake(struct ec2_call *call, const char *id, co
 
 enum status ec2_rules_commit(struct ec2_call *call, struct ec2_change *change, struct ec2_id id)
 {
-    const Tccp__Ec2Record *record;
-    struct firewall firewall;
     bool is_patient = true;
     const char *late;
 
-    for (size_t cursor = 0; (record = ec2_record_next(change->records, EC2_INSTANCE, &cursor));) {
-        if (is_affected(record, id.text)) {
-            TRY(ec2_instance_firewall(change->records, record, &firewall, call->error));
-        }
-    }
+    TRY(ec2_rules_check(change->records, id, call->error));
     TRY(ec2_call_commit(call, change));
     for (;;) {
         TRY(late_instances_wake(call, id.text, &late));
@@ -117,6 +140,7 @@ static void rule_replace(Tccp__Ec2Rule *rule, const Tccp__Ec2Rule *other)
 {
     ec2_string_set(&rule->protocol, other->protocol);
     ec2_string_set(&rule->cidr, other->cidr);
+    ec2_string_set(&rule->source_group_id, other->source_group_id);
     ec2_string_set(&rule->description, other->description);
     rule->from_port = other->from_port;
     rule->to_port = other->to_port;
@@ -128,15 +152,21 @@ static enum status rule_apply(struct rule_edit *edit, const Tccp__Ec2Rule *rule)
     Tccp__Ec2Record *record = ec2_rule_find(edit->records, rule);
 
     edit->count++;
+    TRY(edit->adds && !rule->is_egress ? ec2_doubt_check(edit->records, "open a port", call->error)
+                                       : STATUS_OK);
     if (edit->replaced && (!record || record == edit->replaced)) {
         rule_replace(edit->replaced->rule, rule);
         return STATUS_OK;
     }
     if (edit->adds == (record != NULL)) {
-        return ec2_fail(call->error,
-                        record ? "InvalidPermission.Duplicate" : "InvalidPermission.NotFound",
-                        "The group %s such a rule for %s.",
-                        record ? "already has" : "does not have", rule->cidr);
+        return ec2_fail(
+            call->error, record ? "InvalidPermission.Duplicate" : "InvalidPermission.NotFound",
+            "The group %s such a rule for %s%s.", record ? "already has" : "does not have",
+            rule->cidr, rule->source_group_id);
+    }
+    if (record && edit->describes) {
+        ec2_string_set(&record->rule->description, rule->description);
+        return STATUS_OK;
     }
     if (record) {
         ec2_record_remove(edit->records, record);
@@ -174,17 +204,42 @@ static enum status range_read(struct rule_edit *edit, struct ec2_fields fields, 
     return rule_apply(edit, &rule);
 }
 
+static enum status source_group_read(struct rule_edit *edit, struct ec2_fields fields,
+                                     const char *word)
+{
+    Tccp__Ec2Rule rule = edit->rule;
+    Tccp__Ec2Record *group;
+
+    TRY(ec2_group_find(edit->call, edit->records, word, &group));
+    rule.source_group_id = group->id;
+    rule.description = protobuf_string(ec2_line(fields, "Description"));
+    return rule_apply(edit, &rule);
+}
+
+static enum status group_pair_read(struct rule_edit *edit, struct ec2_fields pair)
+{
+    const char *name = ec2_text(pair, "GroupName");
+
+    (void)ec2_choice(pair, "UserId", EC2_ACCOUNT);
+    (void)ec2_choice(pair, "VpcId", EC2_VPC);
+    return source_group_read(
+        edit, pair, name && !ec2_text(pair, "GroupId") ? name : ec2_required(pair, "GroupId"));
+}
+
 static enum status permission_read(struct rule_edit *edit, struct ec2_fields fields)
 {
     const size_t ip4_count = ec2_count(fields, "IpRanges", LIST_LENGTH_MAX);
     const size_t ip6_count = ec2_count(fields, "Ipv6Ranges", LIST_LENGTH_MAX);
+    const size_t group_count = ec2_count(fields, "Groups", LIST_LENGTH_MAX);
 
-    if (ec2_count(fields, "Groups", LIST_LENGTH_MAX) > 0 ||
-        ec2_count(fields, "PrefixListIds", LIST_LENGTH_MAX) > 0) {
+    if (ec2_count(fields, "PrefixListIds", LIST_LENGTH_MAX) > 0) {
         return ec2_fail(edit->call->error, EC2_UNSUPPORTED,
-                        "A rule cannot name a group or a prefix list. Use a range of addresses.");
+                        "A rule cannot name a prefix list. Use a range of addresses or a group.");
     }
     TRY(ports_read(edit, fields));
+    for (size_t i = 0; i < group_count; i++) {
+        TRY(group_pair_read(edit, ec2_item(fields, "Groups", i)));
+    }
     for (size_t i = 0; i < ip4_count; i++) {
         TRY(range_read(edit, ec2_item(fields, "IpRanges", i), false));
     }
@@ -194,22 +249,56 @@ static enum status permission_read(struct rule_edit *edit, struct ec2_fields fie
     return STATUS_OK;
 }
 
-static enum status rule_ids_read(struct rule_edit *edit)
+static enum status permissions_read(struct rule_edit *edit)
 {
-    struct ec2_call *call = edit->call;
-    const size_t count = ec2_count(call->in, "SecurityGroupRuleId", LIST_LENGTH_MAX);
+    const size_t count = ec2_count(edit->call->in, "IpPermissions", LIST_LENGTH_MAX);
 
     for (size_t i = 0; i < count; i++) {
-        Tccp__Ec2Record *record;
+        TRY(permission_read(edit, ec2_item(edit->call->in, "IpPermissions", i)));
+    }
+    return STATUS_OK;
+}
 
-        TRY(ec2_call_find(call, edit->records, EC2_RULE,
-                          ec2_text_at(call->in, "SecurityGroupRuleId", i), &record));
-        if (strcmp(record->rule->group_id, edit->rule.group_id) != 0 ||
-            record->rule->is_egress != edit->rule.is_egress) {
-            return ec2_fail(call->error, "InvalidSecurityGroupRuleId.NotFound",
-                            "%s belongs to another group or direction.", record->id);
-        }
-        TRY(rule_apply(edit, record->rule));
+/* The older form has one rule at the top of the request. A group without a protocol means all. */
+static enum status plain_rule_read(struct rule_edit *edit)
+{
+    const struct ec2_fields in = edit->call->in;
+    const char *group = ec2_text(in, "SourceSecurityGroupName");
+
+    (void)ec2_choice(in, "SourceSecurityGroupOwnerId", EC2_ACCOUNT);
+    if (group && !ec2_text(in, "IpProtocol")) {
+        edit->rule.protocol = protobuf_string("-1");
+        edit->rule.from_port = edit->rule.to_port = -1;
+    } else if (group || ec2_text(in, "CidrIp")) {
+        TRY(ports_read(edit, in));
+    }
+    if (group) {
+        return source_group_read(edit, in, group);
+    }
+    return ec2_text(in, "CidrIp") ? range_read(edit, in, false) : STATUS_OK;
+}
+
+static enum status rule_id_apply(struct rule_edit *edit, const char *id, const char *description)
+{
+    Tccp__Ec2Record *record;
+    Tccp__Ec2Rule rule;
+
+    TRY(ec2_call_find(edit->call, edit->records, EC2_RULE, id, &record));
+    rule = *record->rule;
+    if (strcmp(rule.group_id, edit->rule.group_id) != 0 || rule.is_egress != edit->rule.is_egress) {
+        return ec2_fail(edit->call->error, "InvalidSecurityGroupRuleId.NotFound",
+                        "%s belongs to another group or direction.", record->id);
+    }
+    rule.description = protobuf_string(description);
+    return rule_apply(edit, &rule);
+}
+
+static enum status rule_ids_read(struct rule_edit *edit)
+{
+    const size_t count = ec2_count(edit->call->in, "SecurityGroupRuleId", LIST_LENGTH_MAX);
+
+    for (size_t i = 0; i < count; i++) {
+        TRY(rule_id_apply(edit, ec2_text_at(edit->call->in, "SecurityGroupRuleId", i), ""));
     }
     return STATUS_OK;
 }
@@ -219,8 +308,6 @@ static enum status edit_begin(struct rule_edit *edit, struct ec2_change *change)
     struct ec2_call *call = edit->call;
     Tccp__Ec2Record *group;
 
-    /* Without the coordinator, the request fails before it has changed anything. */
-    TRY(ec2_cloud_list_networks(&call->cloud));
     *change = ec2_change_begin(call->site->store);
     TRY(ec2_group_read(call, change->records, &group));
     edit->records = change->records;
@@ -231,7 +318,6 @@ static enum status edit_begin(struct rule_edit *edit, struct ec2_change *change)
 
 static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress)
 {
-    const size_t count = ec2_count(call->in, "IpPermissions", LIST_LENGTH_MAX);
     struct rule_edit edit = {.call = call, .ip4_parameter = "CidrIp", .adds = adds};
     OWN(ec2_change) struct ec2_change change = {0};
 
@@ -239,19 +325,38 @@ static enum status rules_change(struct ec2_call *call, bool adds, bool is_egress
     edit.rule.is_egress = is_egress;
     ec2_tags_expect(call, "security-group-rule");
     ec2_xml_open(call->xml, "securityGroupRuleSet");
-    for (size_t i = 0; i < count; i++) {
-        TRY(permission_read(&edit, ec2_item(call->in, "IpPermissions", i)));
-    }
+    TRY(permissions_read(&edit));
     TRY(adds ? STATUS_OK : rule_ids_read(&edit));
-    if (ec2_text(call->in, "CidrIp")) {
-        TRY(ports_read(&edit, call->in));
-        TRY(range_read(&edit, call->in, false));
-    }
+    TRY(plain_rule_read(&edit));
     ec2_xml_close(call->xml, "securityGroupRuleSet");
     if (edit.count == 0) {
-        return ec2_fail(call->error, "MissingParameter", "A rule needs a range of addresses.");
+        return ec2_fail(call->error, "MissingParameter",
+                        "A rule needs a range of addresses or a group.");
     }
     return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
+}
+
+static enum status descriptions_update(struct ec2_call *call, bool is_egress)
+{
+    const size_t count = ec2_count(call->in, "SecurityGroupRuleDescription", LIST_LENGTH_MAX);
+    struct rule_edit edit = {.call = call, .ip4_parameter = "CidrIp", .describes = true};
+    OWN(ec2_change) struct ec2_change change = {0};
+
+    TRY(edit_begin(&edit, &change));
+    edit.rule.is_egress = is_egress;
+    TRY(permissions_read(&edit));
+    for (size_t i = 0; i < count; i++) {
+        const struct ec2_fields item = ec2_item(call->in, "SecurityGroupRuleDescription", i);
+
+        TRY(rule_id_apply(&edit, ec2_required(item, "SecurityGroupRuleId"),
+                          ec2_line(item, "Description")));
+    }
+    if (edit.count == 0) {
+        return ec2_fail(call->error, "MissingParameter",
+                        "Name a rule in IpPermissions or SecurityGroupRuleDescription.");
+    }
+    ec2_xml_flag(call->xml, "return", true);
+    return ec2_call_commit(call, &change);
 }
 
 enum status ec2_modify_security_group_rules(struct ec2_call *call)
@@ -264,6 +369,7 @@ enum status ec2_modify_security_group_rules(struct ec2_call *call)
     for (size_t i = 0; i < count; i++) {
         const struct ec2_fields item = ec2_item(call->in, "SecurityGroupRule", i);
         const struct ec2_fields fields = ec2_member(item, "SecurityGroupRule");
+        const char *source = ec2_text(fields, "ReferencedGroupId");
 
         TRY(ec2_call_find(call, change.records, EC2_RULE, ec2_required(item, "SecurityGroupRuleId"),
                           &edit.replaced));
@@ -273,7 +379,8 @@ enum status ec2_modify_security_group_rules(struct ec2_call *call)
         }
         edit.rule.is_egress = edit.replaced->rule->is_egress;
         TRY(ports_read(&edit, fields));
-        TRY(range_read(&edit, fields, ec2_text(fields, "CidrIpv6") != NULL));
+        TRY(source ? source_group_read(&edit, fields, source)
+                   : range_read(&edit, fields, ec2_text(fields, "CidrIpv6") != NULL));
     }
     return ec2_rules_commit(call, &change, ec2_id_derive("sg-", edit.rule.group_id));
 }
@@ -296,4 +403,14 @@ enum status ec2_revoke_security_group_egress(struct ec2_call *call)
 enum status ec2_revoke_security_group_ingress(struct ec2_call *call)
 {
     return rules_change(call, false, false);
+}
+
+enum status ec2_update_rule_descriptions_egress(struct ec2_call *call)
+{
+    return descriptions_update(call, true);
+}
+
+enum status ec2_update_rule_descriptions_ingress(struct ec2_call *call)
+{
+    return descriptions_update(call, false);
 }

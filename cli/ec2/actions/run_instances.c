@@ -1,16 +1,21 @@
 #include "cli/ec2/actions/run_instances.h"
 
 #include "cli/ec2/actions/catalog.h"
+#include "cli/ec2/actions/group_rules.h"
 #include "cli/ec2/actions/groups.h"
 #include "cli/ec2/actions/instances.h"
+#include "cli/ec2/actions/metadata_options.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/actions/volumes.h"
 #include "cli/ec2/model/instance_types.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 #include "cli/ec2/service/images.h"
 
+#include "lib/base/log.h"
 #include "lib/client/vm/owned_labels.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 
 enum { RUN_COUNT_MAX = 50, MAPPING_COUNT_MAX = 64, PAUSE_MS = 5 };
@@ -20,10 +25,11 @@ struct run_request {
     struct ec2_fields nic;
     struct bytes user_data;
     struct digest image;
-    char network[NAME_LENGTH_MAX + 1];
+    char network[NAME_LENGTH_MAX + 1], private_network[NAME_LENGTH_MAX + 1];
     Tccp__Ec2Instance instance; /* These two are copied for each instance, and own nothing. */
     Tccp__Ec2Volume boot_volume;
     size_t min_count, max_count, count;
+    size_t group_id_count, group_name_count;
     bool is_retry;
     struct ec2_id ids[RUN_COUNT_MAX];
 };
@@ -64,14 +70,24 @@ static void boot_volume_read(struct run_request *run)
                       ". Add other volumes with CreateVolume and AttachVolume.");
     }
     (void)ec2_choice(mapping, "Ebs.DeleteOnTermination", "true");
-    /* Every disk is encrypted. */
-    (void)ec2_flag(mapping, "Ebs.Encrypted");
+    ec2_encryption_read(run->call, mapping, "Ebs.Encrypted", &run->boot_volume);
     run->boot_volume.type = protobuf_string(ec2_choice(mapping, "Ebs.VolumeType", EC2_VOLUME_TYPES)
                                                 ?: EC2_DEFAULT_VOLUME_TYPE);
     run->boot_volume.size_gib = ec2_size_gib_read(mapping, "Ebs.VolumeSize");
     run->boot_volume.is_boot = true;
     run->boot_volume.attached_at_s = now_s();
     run->instance.disk_size = run->boot_volume.size_gib << 30;
+}
+
+static void group_words_count(struct run_request *run, struct ec2_fields fields, const char *list)
+{
+    for (size_t i = ec2_count(fields, list, EC2_INSTANCE_GROUP_COUNT_MAX); i-- > 0;) {
+        if (view_begins_with(view_string(ec2_text_at(fields, list, i)), "sg-")) {
+            run->group_id_count++;
+        } else {
+            run->group_name_count++;
+        }
+    }
 }
 
 static enum status parameters_read(struct run_request *run)
@@ -93,6 +109,12 @@ static enum status parameters_read(struct run_request *run)
     instance->key_name = protobuf_string(ec2_line(in, "KeyName"));
     instance->disables_termination = ec2_flag(in, "DisableApiTermination");
     instance->disables_stop = ec2_flag(in, "DisableApiStop");
+    group_words_count(run, in, "SecurityGroup");
+    group_words_count(run, in, "SecurityGroupId");
+    group_words_count(run, run->nic, "SecurityGroupId");
+    instance->has_groups_by_id =
+        run->call->caller.is_terraform && run->group_id_count > 0 && run->group_name_count == 0;
+    ec2_metadata_options_read(run->call, ec2_member(in, "MetadataOptions"), instance);
     return ec2_type_check(run->call, instance->type);
 }
 
@@ -119,7 +141,64 @@ static enum status image_read(struct run_request *run, const char *subnet_id)
                            settings->network_count > 0 ? settings->networks[0] : NULL, &network));
     (void)snprintf(run->network, sizeof run->network, "%s", network);
     run->instance.network = run->network;
+    (void)snprintf(run->private_network, sizeof run->private_network, "%s",
+                   settings->policy.private_network);
+    run->instance.private_network = run->private_network;
+    TRY(*run->private_network ? ec2_cloud_list_vms(&call->cloud, NULL) : STATUS_OK);
+    run->instance.address_count = ec2_network_address_count(call, network);
     return ec2_cloud_check(&call->cloud, owned_labels_require_level(call->cloud.session));
+}
+
+/* NULL, or why Terraform might replace this instance at every run. */
+static const char *instability_of(const struct run_request *run, const char *subnet_id)
+{
+    if (!subnet_id && *run->network) {
+        return "Set subnet_id. Without it, the provider does not send associate_public_ip_address, "
+               "and would replace the instance at every run if that is true.";
+    }
+    if (run->group_id_count > 0 && run->group_name_count > 0) {
+        return "Put all groups into vpc_security_group_ids. With both names and ids, the "
+               "provider would replace the instance at every run.";
+    }
+    return NULL;
+}
+
+/* Release 0.4.0 has accepted these launches, so they are refused only on request. */
+static enum status stability_check(const struct run_request *run, const char *subnet_id)
+{
+    static _Atomic(const char *) last_warning;
+    const char *advice = run->call->caller.is_terraform ? instability_of(run, subnet_id) : NULL;
+
+    if (advice && run->call->site->requires_subnet) {
+        return ec2_fail(run->call->error, "InvalidParameterCombination", "%s", advice);
+    }
+    if (advice && atomic_exchange(&last_warning, advice) != advice) {
+        log_event(LOG_WARNING, "unstable-launch",
+                  "detail=\"%s --require-subnet refuses such launches.\"", advice);
+    }
+    return STATUS_OK;
+}
+
+/* A private network has one first owner, so another key would get a second one of the same name. */
+static enum status private_network_check(const struct run_request *run,
+                                         const Tccp__Ec2Records *records)
+{
+    const char *name = run->private_network;
+    const Tccp__Ec2Record *record;
+
+    for (size_t cursor = 0; *name && (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
+        const Tccp__VmStatus *vm = ec2_cloud_vm(&run->call->cloud, record);
+
+        if (!record->instance->terminates && strcmp(record->creator, records->own_key) != 0 &&
+            strcmp(vm ? vm->private_network : record->instance->private_network, name) == 0) {
+            return ec2_fail(run->call->error, "OperationNotPermitted",
+                            "%s is in the private network %s of the key %s, which a VM of another "
+                            "key cannot join. Launch through an endpoint with that key, or use an "
+                            "image whose file names another network.",
+                            record->id, name, record->creator);
+        }
+    }
+    return STATUS_OK;
 }
 
 static enum status instance_add(struct run_request *run, Tccp__Ec2Records *records)
@@ -130,9 +209,9 @@ static enum status instance_add(struct run_request *run, Tccp__Ec2Records *recor
     Tccp__Ec2Instance *instance = record->instance;
     const Tccp__Ec2Record *key_pair = ec2_record_named(records, EC2_KEY_PAIR, instance->key_name);
     const Tccp__Ec2Record *default_group = ec2_record_named(records, EC2_GROUP, EC2_DEFAULT_GROUP);
-    struct firewall firewall;
 
     run->ids[run->count++] = id;
+    ec2_record_claim(records, record);
     if (*instance->key_name && !key_pair) {
         return ec2_fail(call->error, "InvalidKeyPair.NotFound",
                         "The key pair '%s' does not exist. ImportKeyPair adds one.",
@@ -145,22 +224,30 @@ static enum status instance_add(struct run_request *run, Tccp__Ec2Records *recor
     if (instance->n_group_ids == 0 && default_group) {
         ec2_strings_add(&instance->n_group_ids, &instance->group_ids, default_group->id);
     }
-    TRY(ec2_instance_firewall(records, record, &firewall, call->error));
     ec2_token_store(call, record);
     TRY(ec2_tags_apply(call, record));
     return ec2_tags_apply(call, ec2_record_add(records, ec2_id_derive("vol-", id.text).text,
                                                &run->boot_volume.base, now_s()));
 }
 
-static void retry_collect(struct run_request *run, const Tccp__Ec2Records *records)
+/* Returns whether it has taken a launch over from another endpoint of the same key. */
+static bool retry_collect(struct run_request *run, const Tccp__Ec2Records *records)
 {
-    const Tccp__Ec2Record *record;
+    Tccp__Ec2Record *record;
+    bool has_claimed = false;
 
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
-        if (run->count < RUN_COUNT_MAX && ec2_token_matches(run->call, record)) {
-            run->ids[run->count++] = ec2_id_derive("i-", record->id);
+        if (run->count == RUN_COUNT_MAX || !ec2_token_matches(run->call, record)) {
+            continue;
+        }
+        run->ids[run->count++] = ec2_id_derive("i-", record->id);
+        if (record->instance->vm.len == 0 && !ec2_is_own_work(records, record) &&
+            strcmp(record->creator, records->own_key) == 0) {
+            ec2_record_claim(records, record);
+            has_claimed = true;
         }
     }
+    return has_claimed;
 }
 
 /* A retry must succeed even if the image, the key pair or a group has gone meanwhile. */
@@ -179,13 +266,18 @@ static enum status instances_store(struct run_request *run)
     }
     if (is_retry) {
         run->is_retry = true;
-        retry_collect(run, change.records);
         ec2_call_renew(call);
-        return STATUS_OK;
+        return retry_collect(run, change.records)
+                   ? ec2_change_commit(&change, &call->cloud, EC2_BY_KEEPER)
+                   : STATUS_OK;
     }
+    TRY(ec2_doubt_check(change.records, "launch an instance", call->error));
+    TRY(stability_check(run, subnet_id));
+    TRY(private_network_check(run, change.records));
     while (run->count < run->max_count) {
         TRY(instance_add(run, change.records));
     }
+    TRY(ec2_rules_check(change.records, run->ids[0], call->error));
     return ec2_call_commit(call, &change);
 }
 
@@ -218,13 +310,26 @@ static void launches_await(const struct run_request *run)
     }
 }
 
+static enum status terminations_store(const struct run_request *run)
+{
+    OWN(ec2_change) struct ec2_change change = ec2_change_begin(run->call->site->store);
+
+    for (size_t i = 0; i < run->count; i++) {
+        const Tccp__Ec2Record *record = instance_at(run, change.records, i);
+
+        if (record) {
+            record->instance->terminates = true;
+        }
+    }
+    return ec2_change_commit(&change, &run->call->cloud, EC2_BY_USER);
+}
+
 /* If fewer than MinCount could be launched, the others are terminated and the request fails. A
  * retry terminates nothing, because an earlier answer may have named instances that are in use by
  * now. */
 static enum status minimum_check(const struct run_request *run)
 {
     struct ec2_call *call = run->call;
-    OWN(ec2_change) struct ec2_change change = {0};
     const Tccp__Ec2Failure *failure = NULL;
     size_t failed_count = 0;
     bool has_survivor = false;
@@ -243,15 +348,10 @@ static enum status minimum_check(const struct run_request *run)
         (run->is_retry && has_survivor)) {
         return STATUS_OK;
     }
-    change = ec2_change_begin(call->site->store);
-    for (size_t i = 0; i < run->count; i++) {
-        const Tccp__Ec2Record *record = instance_at(run, change.records, i);
-
-        if (record) {
-            record->instance->terminates = true;
-        }
+    while (terminations_store(run) != STATUS_OK) {
+        TRY(ec2_error_take_conflict(call->error) ? ec2_account_refresh(&call->cloud)
+                                                 : STATUS_REFUSED);
     }
-    TRY(ec2_change_commit(&change, call->error));
     for (size_t i = 0; i < run->count; i++) {
         ec2_keeper_wake(call->keeper, run->ids[i].text);
     }

@@ -1,7 +1,9 @@
 #include "cli/ec2/actions/volumes.h"
 
+#include "cli/ec2/actions/snapshots.h"
 #include "cli/ec2/actions/tags.h"
 #include "cli/ec2/model/plan.h"
+#include "cli/ec2/model/team.h"
 
 #include "lib/client/disk/data_disk.h"
 #include "lib/client/disk/disk_change.h"
@@ -22,6 +24,12 @@ struct volume_view {
 uint64_t ec2_size_gib_read(struct ec2_fields fields, const char *name)
 {
     return (uint64_t)ec2_number(fields, name, 1, (int64_t)(DISK_SIZE_MAX >> 30), 0);
+}
+
+void ec2_encryption_read(const struct ec2_call *call, struct ec2_fields fields, const char *name,
+                         Tccp__Ec2Volume *volume)
+{
+    volume->omits_encryption = !ec2_flag(fields, name) && call->caller.is_terraform;
 }
 
 static bool is_attaching(const Tccp__Ec2Records *records, const Tccp__Ec2Record *volume)
@@ -59,7 +67,7 @@ static struct volume_view view_of(const struct ec2_call *call, const Tccp__Ec2Re
         return boot_view_of(call, record);
     }
     instance = ec2_record_find(call->snapshot->records, EC2_INSTANCE, volume->instance_id);
-    view.disk = ec2_cloud_disk(&call->cloud, record->id);
+    view.disk = ec2_cloud_disk(&call->cloud, call->snapshot->records, record->id);
     view.size_gib = view.disk ? ec2_gib_of(view.disk->size) : volume->size_gib;
     view.instance_id = ec2_id_derive("i-", volume->instance_id);
     if (view.disk && view.disk->vm.len > 0) {
@@ -120,7 +128,9 @@ static void volume_write(struct ec2_call *call, const struct volume_view *view)
               view->attachment ? "in-use"
               : is_gone        ? "error"
                                : "available");
-    ec2_field(listing, "encrypted", "encrypted", "true");
+    ec2_field(listing,
+              call->caller.is_terraform && record->volume->omits_encryption ? NULL : "encrypted",
+              "encrypted", "true");
     ec2_xml_flag(call->xml, "multiAttachEnabled", false);
     ec2_xml_text(call->xml, "snapshotId", "");
     ec2_xml_time(call->xml, "createTime", record->created_at_s);
@@ -166,10 +176,9 @@ enum status ec2_create_volume(struct ec2_call *call)
 
     (void)ec2_choice(call->in, "AvailabilityZone", call->zone);
     (void)ec2_choice(call->in, "MultiAttachEnabled", "false");
-    /* Every disk is encrypted. */
-    (void)ec2_flag(call->in, "Encrypted");
+    ec2_encryption_read(call, call->in, "Encrypted", &volume);
     if (ec2_text(call->in, "SnapshotId")) {
-        return ec2_fail(call->error, EC2_UNSUPPORTED, "tccp-ec2 does not support snapshots.");
+        return ec2_restore_refuse(call, ec2_text(call->in, "SnapshotId"));
     }
     (void)ec2_required(call->in, "Size");
     volume.size_gib = ec2_size_gib_read(call->in, "Size");
@@ -216,6 +225,14 @@ enum status ec2_delete_volume(struct ec2_call *call)
     Tccp__Ec2Record *record;
 
     TRY(view_read(call, &view));
+    if (!view.disk && view.record->volume->was_created &&
+        !ec2_is_administered(call->snapshot->records, view.record)) {
+        return ec2_fail(call->error, "IncorrectState",
+                        "The disk of %s is not listed to you. Ask a member to repeat `tccp-ec2 "
+                        "team add` with your key.",
+                        view.record->id);
+    }
+    TRY(ec2_snapshotless_check(call, call->snapshot->records, view.record->id, "IncorrectState"));
     if (view.disk && !view.attachment) {
         TRY(ec2_call_proceed(call));
         TRY(ec2_cloud_check(&call->cloud,
@@ -257,6 +274,8 @@ static enum status attachment_store(struct ec2_call *call, const struct volume_v
         return ec2_fail(call->error, EC2_INVALID, "%s has another volume as %s.", instance_id,
                         device);
     }
+    TRY(ec2_doubt_check(change.records, "attach a volume", call->error));
+    ec2_string_set(&volume->worker, change.records->endpoint);
     ec2_string_set(&volume->volume->instance_id, instance_id);
     ec2_string_set(&volume->volume->device, device);
     ec2_failure_set(&volume->volume->failure, NULL, NULL);

@@ -2,6 +2,7 @@
 
 #include "cli/ec2/model/labels.h"
 #include "cli/ec2/model/rules.h"
+#include "cli/ec2/model/team.h"
 
 #include "lib/client/vm/owned_labels.h"
 
@@ -16,23 +17,30 @@ static bool is_instance(const struct ec2_cloud *cloud, const Tccp__VmStatus *vm)
            ec2_cloud_is_own(cloud, vm->customer);
 }
 
-static bool is_volume(const struct ec2_cloud *cloud, const Tccp__LastingDisk *disk)
+static bool is_volume(const struct ec2_cloud *cloud, const Tccp__Ec2Records *records,
+                      const Tccp__LastingDisk *disk)
 {
     const struct ec2_id id = ec2_id_derive("vol-", disk->name);
 
-    return id_is_of(id.text, EC2_VOLUME) && ec2_cloud_disk(cloud, id.text) == disk;
+    return id_is_of(id.text, EC2_VOLUME) && !ec2_record_find(records, EC2_VOLUME, id.text) &&
+           ec2_cloud_is_own(cloud, disk->customer) &&
+           ec2_cloud_disk(cloud, records, id.text) == disk;
 }
 
 static Tccp__Ec2Volume *volume_add(Tccp__Ec2Records *records, const char *name)
 {
     const struct ec2_id id = ec2_id_derive("vol-", name);
-    const Tccp__Ec2Record *record = ec2_record_find(records, EC2_VOLUME, id.text);
+    Tccp__Ec2Record *record = ec2_record_find(records, EC2_VOLUME, id.text);
     Tccp__Ec2Volume volume = TCCP__EC2_VOLUME__INIT;
 
     volume.type = protobuf_string(EC2_DEFAULT_VOLUME_TYPE);
     volume.was_created = true;
     volume.attached_at_s = now_s();
-    return (record ?: ec2_record_add(records, id.text, &volume.base, now_s()))->volume;
+    if (!record) {
+        record = ec2_record_add(records, id.text, &volume.base, now_s());
+        ec2_record_claim(records, record);
+    }
+    return record->volume;
 }
 
 static void volumes_attach(Tccp__Ec2Records *records, const Tccp__VmStatus *vm,
@@ -60,10 +68,15 @@ static enum status instance_adopt(struct ec2_cloud *cloud, const Tccp__VmStatus 
     const Tccp__Ec2Record *group;
     Tccp__Ec2Record *record;
     struct vm_labels labels;
+    const char *account;
 
     session_restart_timeout(cloud->session);
     TRY(ec2_cloud_open_vm(cloud, listed, &owned));
     TRY(ec2_cloud_check(cloud, owned_labels_read(&ec2_cloud_cli(cloud)->client, &owned, &labels)));
+    account = ec2_labels_account(&labels);
+    if (account && strcmp(account, hex_short(digest_view(&cloud->site->founder)).text) != 0) {
+        return STATUS_OK;
+    }
     if (!is_instance(cloud, owned.status) || ec2_record_find(records, EC2_INSTANCE, owned.name) ||
         (owned.status->n_cards > 0 &&
          firewall_parse(owned.status->allow, &firewall, NULL) != STATUS_OK)) {
@@ -71,6 +84,7 @@ static enum status instance_adopt(struct ec2_cloud *cloud, const Tccp__VmStatus 
                         "the coordinator's account of %s is inconsistent", listed->name);
     }
     record = ec2_record_add(records, owned.name, &empty.base, now_s());
+    ec2_record_claim(records, record);
     ec2_labels_restore(&labels, record);
     ec2_bytes_set(&record->instance->vm, digest_view(&owned.id));
     ec2_string_set(&record->instance->network,
@@ -83,38 +97,44 @@ static enum status instance_adopt(struct ec2_cloud *cloud, const Tccp__VmStatus 
     return STATUS_OK;
 }
 
-static enum status adoption_check(struct ec2_cloud *cloud, bool may_adopt, const char *name)
+static enum status adoption_check(struct ec2_cloud *cloud, const char *name)
 {
-    return may_adopt
+    return cloud->site->may_adopt
                ? STATUS_OK
-               : ec2_fail(cloud->error, "IncorrectState",
-                          "the state file is missing, but an endpoint has created %s; if that "
-                          "endpoint runs elsewhere, use it, and otherwise name its file with "
-                          "--state, or rebuild the file with --adopt",
-                          name);
+               : ec2_fail(
+                     cloud->error, "IncorrectState",
+                     "the coordinator has no records for your key, but an endpoint has created %s. "
+                     "In a team, pass --account and --team. Otherwise start that endpoint once, "
+                     "name its file with --state, or rebuild the records with --adopt",
+                     name);
 }
 
-enum status ec2_records_begin(struct ec2_cloud *cloud, bool may_adopt, Tccp__Ec2Records *records)
+enum status ec2_records_adopt(struct ec2_cloud *cloud, Tccp__Ec2Records *records)
 {
     TRY(ec2_cloud_list_vms(cloud, NULL));
     TRY(ec2_cloud_list_disks(cloud));
-    (void)ec2_group_add(records, EC2_DEFAULT_GROUP, "For instances that name no other group", NULL,
-                        ec2_id_seed(), now_s());
     for (size_t i = 0; i < cloud->disks->disks->n_disks; i++) {
         const Tccp__LastingDisk *disk = cloud->disks->disks->disks[i];
 
-        if (is_volume(cloud, disk)) {
-            TRY(adoption_check(cloud, may_adopt, ec2_id_derive("vol-", disk->name).text));
+        if (is_volume(cloud, records, disk)) {
+            TRY(adoption_check(cloud, ec2_id_derive("vol-", disk->name).text));
             (void)volume_add(records, disk->name);
         }
     }
     for (size_t i = 0; i < cloud->vms->vms->n_vms; i++) {
         const Tccp__VmStatus *vm = cloud->vms->vms->vms[i];
 
-        if (is_instance(cloud, vm)) {
-            TRY(adoption_check(cloud, may_adopt, vm->name));
+        if (is_instance(cloud, vm) && !ec2_record_find(records, EC2_INSTANCE, vm->name)) {
+            TRY(adoption_check(cloud, vm->name));
             TRY(instance_adopt(cloud, vm, records));
         }
     }
     return STATUS_OK;
+}
+
+enum status ec2_records_begin(struct ec2_cloud *cloud, Tccp__Ec2Records *records)
+{
+    (void)ec2_group_add(records, EC2_DEFAULT_GROUP, "For instances that name no other group", NULL,
+                        ec2_id_seed(), now_s());
+    return ec2_records_adopt(cloud, records);
 }
