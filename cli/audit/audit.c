@@ -20,7 +20,7 @@ enum { LIST_COUNT_DEFAULT = 100 };
 struct reading {
     struct audit_source source;
     struct audit_verifier verifier;
-    struct value *releases, *gaps;
+    struct value *releases, *backup_releases, *gaps;
     char first_gap[64];
     struct audit_doubts doubts;
 
@@ -34,6 +34,7 @@ static struct reading reading_new(const struct cli *cli, struct client_session *
     return (struct reading){
         .source = {.cli = cli, .session = session},
         .releases = value_list(),
+        .backup_releases = value_list(),
         .gaps = value_list(),
     };
 }
@@ -43,6 +44,7 @@ static void reading_free(struct reading *reading)
     audit_source_close(&reading->source);
     audit_verifier_free(&reading->verifier);
     value_cleanup(&reading->releases);
+    value_cleanup(&reading->backup_releases);
     value_cleanup(&reading->gaps);
 }
 DEFINE_OWN_VALUE(reading, reading_free)
@@ -60,6 +62,9 @@ static void on_entry(void *argument, const struct audit_entry *entry)
 
     if (is_about_vm(reading) && audit_entry_is_release(entry)) {
         value_add(reading->releases, audit_release_value(entry));
+    }
+    if (is_about_vm(reading) && audit_entry_is_backup_release(entry)) {
+        value_add(reading->backup_releases, audit_release_value(entry));
     }
     audit_doubts_note(&reading->doubts, entry);
     if (reading->rows && entry->index >= reading->from &&
@@ -161,7 +166,7 @@ static enum exit_code reading_run(struct reading *reading)
 static enum exit_code reading_show(struct reading *reading)
 {
     return audit_summary_show(reading->source.cli, &reading->verifier, TAKE(reading->releases),
-                              TAKE(reading->gaps));
+                              TAKE(reading->backup_releases), TAKE(reading->gaps));
 }
 
 /* --- what the command line selects --- */
@@ -397,6 +402,8 @@ const struct cli_command audit_commands[] = {
      "Checks the entries against a head that the coordinator has signed, and that head against the "
      "last one that this client saw. A fork, a rollback, a gap or a changed byte ends with exit "
      "status 3. With --file, it needs only the perimeter id.\n"
+     "BACKUP KEYS counts how often a node got only the keys of the disks, for a scheduled backup. "
+     "A VM's are listed below its other releases.\n"
      "Examples:\n"
      "  tccpctl audit verify web\n"
      "  tccpctl audit verify --file web.audit",

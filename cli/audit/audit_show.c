@@ -154,15 +154,23 @@ struct value *audit_release_value(const struct audit_entry *entry)
 }
 
 enum exit_code audit_summary_show(const struct cli *cli, const struct audit_verifier *verifier,
-                                  struct value *releases, struct value *gaps)
+                                  struct value *releases, struct value *backup_releases,
+                                  struct value *gaps)
 {
     static const struct column columns[] = {
-        {"NAME", "name", 0},           {"VM", "vm", 0},
-        {"ENTRIES", "entries", 0},     {"KEY RELEASES", "key_releases", 0},
-        {"COMPLETE", "complete", 0},   {"PRUNED BEFORE", "pruned_before", COLUMN_WIDE},
-        {"AS OF", "signed_at", 0},     {"TREE SIZE", "tree_size", 0},
-        {"TREE HEAD", "tree_root", 0}, {"EPOCH", "epoch", 0},
-        {"ERA", "era", COLUMN_WIDE},   {NULL, NULL, 0},
+        {"NAME", "name", 0},
+        {"VM", "vm", 0},
+        {"ENTRIES", "entries", 0},
+        {"KEY RELEASES", "key_releases", 0},
+        {"COMPLETE", "complete", 0},
+        {"BACKUP KEYS", "backup_key_releases", 0},
+        {"PRUNED BEFORE", "pruned_before", COLUMN_WIDE},
+        {"AS OF", "signed_at", 0},
+        {"TREE SIZE", "tree_size", 0},
+        {"TREE HEAD", "tree_root", 0},
+        {"EPOCH", "epoch", 0},
+        {"ERA", "era", COLUMN_WIDE},
+        {NULL, NULL, 0},
     };
     static const struct column release_columns[] = {
         {"ENTRY", "index", 0},
@@ -173,6 +181,7 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
         {"BY", "actor", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
+    const struct value *const lists[] = {releases, backup_releases};
     const struct audit_head *head = &verifier->head;
     const bool is_vm = !digest_is_zero(&head->subject.vm);
     OWN(value) struct value *object = value_object();
@@ -182,6 +191,7 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
     value_set_number(object, "entries", verifier->entry_count);
     value_set_number(object, "key_releases",
                      is_vm ? head->subject.releases : verifier->release_count);
+    value_set_number(object, "backup_key_releases", verifier->backup_release_count);
     value_set_bool(object, "complete", verifier->gap_count == 0 && !verifier->begins_late);
     value_set_time(object, "signed_at", head->time_s);
     value_set_number(object, "tree_size", head->size);
@@ -191,10 +201,13 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
     value_set_number(object, "pruned_before", verifier->pruned_before);
     value_set(object, "gaps", gaps);
     value_set(object, "releases", releases);
+    value_set(object, "backup_releases", backup_releases);
     CLI_TRY(output_object(cli, object, is_vm ? columns : columns + 2));
-    if (!is_table(cli) || value_count(releases) == 0) {
-        return EXIT_DONE;
+    for (size_t i = 0; is_table(cli) && i < ARRAY_SIZE(lists); i++) {
+        if (value_count(lists[i]) > 0) {
+            (void)putchar('\n');
+            CLI_TRY(output_list(cli, lists[i], release_columns));
+        }
     }
-    (void)putchar('\n');
-    return output_list(cli, releases, release_columns);
+    return EXIT_DONE;
 }

@@ -13,8 +13,9 @@ struct value *audit_entry_value(const struct cli *cli, const struct audit_entry 
                                 const char *vm_name);
 struct value *audit_release_value(const struct audit_entry *entry);
 
-/* Takes over both lists. */
+/* Takes over the lists. */
 enum exit_code audit_summary_show(const struct cli *cli, const struct audit_verifier *verifier,
-                                  struct value *releases, struct value *gaps);
+                                  struct value *releases, struct value *backup_releases,
+                                  struct value *gaps);
 
 #endif

@@ -91,6 +91,10 @@ struct view audit_release_node(const struct audit_entry *entry)
         view_equal(audit_entry_text(entry, "to"), view_string("destination"))) {
         return destination;
     }
+    /* A node that makes a backup has no pseudonym unless it is the VM's own. */
+    if (view_equal(audit_entry_text(entry, "to"), view_string("another-node"))) {
+        return (struct view){0};
+    }
     return audit_entry_text(entry, "pseudonym");
 }
 

@@ -42,7 +42,8 @@ struct audit_doubts {
 };
 void audit_doubts_note(struct audit_doubts *doubts, const struct audit_entry *entry);
 
-/* The pseudonym of the node that a release gave the key to. It is empty in some old entries. */
+/* The pseudonym of the node that a release gave the key to. It is empty in some old entries, and
+ * if another node than the VM's has made a backup. */
 struct view audit_release_node(const struct audit_entry *entry);
 
 enum { KEY_RELEASE_COUNT_MAX = 100 };

@@ -136,3 +136,8 @@ bool audit_entry_is_release(const struct audit_entry *entry)
            is_decision(entry, "key-reissued") || is_decision(entry, "vm-readopted") ||
            is_decision(entry, "migration-authorized") || is_decision(entry, "ownership-reverted");
 }
+
+bool audit_entry_is_backup_release(const struct audit_entry *entry)
+{
+    return is_decision(entry, "vm-backup-keys-released");
+}

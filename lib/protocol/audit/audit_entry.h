@@ -32,5 +32,8 @@ struct digest audit_entry_digest(const struct audit_entry *entry, const char *na
 bool audit_entry_is_launch(const struct audit_entry *entry);
 bool audit_entry_is_purge(const struct audit_entry *entry);
 bool audit_entry_is_release(const struct audit_entry *entry);
+/* Whether it gives a node only the keys of the VM's disks, for a backup. A head does not count
+ * these, because released clients would then miss them in the history. */
+bool audit_entry_is_backup_release(const struct audit_entry *entry);
 
 #endif

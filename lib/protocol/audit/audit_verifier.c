@@ -191,6 +191,7 @@ enum status audit_verifier_add(struct audit_verifier *verifier, struct view byte
         verifier->entry_count++;
         note_prune(verifier, &entry);
         verifier->release_count += audit_entry_is_release(&entry);
+        verifier->backup_release_count += audit_entry_is_backup_release(&entry);
         if (verifier->on_entry) {
             verifier->on_entry(verifier->argument, &entry);
         }

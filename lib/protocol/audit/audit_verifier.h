@@ -24,7 +24,7 @@ struct audit_verifier {
     void (*on_gap)(void *argument, uint64_t first, uint64_t last);
     void *argument;
 
-    uint64_t entry_count, release_count, gap_count;
+    uint64_t entry_count, release_count, backup_release_count, gap_count;
     bool begins_late;
     uint64_t gaps_end;                   /* The index after the last gap. */
     uint64_t pruned_before, pruned_at_s; /* From the last "audit-pruned" entry, or 0. */

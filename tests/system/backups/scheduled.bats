@@ -172,7 +172,18 @@ listed_are() {
     [[ $output == *'the disk data is damaged on its node'* ]]
     listed_are state 'stored stored'
     listed_are authenticated 'true true'
-    [ "$(customer audit list --kind vm-backup-keys-released -o json | jq length)" -gt 0 ]
+}
+
+@test "audit verify counts and lists the keys that a node got for backups" {
+    local entries
+
+    entries=$(customer audit list web --kind vm-backup-keys-released -o json | jq -c 'map(.index)')
+    [ "$entries" != '[]' ]
+    customer audit verify web -o json | jq -e --argjson entries "$entries" '.complete
+        and (.backup_releases | map(.index)) == $entries and .backup_key_releases == ($entries | length)
+        and .key_releases == (.releases | length)'
+    run -0 customer audit verify web
+    [[ $output == *"BACKUP KEYS"*launch-authorized*vm-backup-keys-released* ]]
 }
 
 @test "a part that the destination has lost leads to a full backup, and its chain no longer counts" {
