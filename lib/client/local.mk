@@ -23,6 +23,7 @@ lib_client_libclient_a_SOURCES = \
 	%D%/backup/backup_restore.c %D%/backup/backup_restore.h \
 	%D%/backup/backup_schedule.c %D%/backup/backup_schedule.h \
 	%D%/backup/export_copy.c %D%/backup/export_copy.h \
+	%D%/backup/export_lock.c %D%/backup/export_lock.h \
 	%D%/backup/rekey.c %D%/backup/rekey.h \
 	%D%/backup/rescue_download.c %D%/backup/rescue_download.h \
 	%D%/backup/rescue_keys.c %D%/backup/rescue_keys.h \

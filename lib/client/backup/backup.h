@@ -46,7 +46,8 @@ struct backup_export;
 void backup_export_free(struct backup_export *backup);
 DEFINE_OWN_POINTER(backup_export, backup_export_free)
 
-/* Unlocks the disks, and changes nothing. The arguments must outlive the result. */
+/* Waits for this machine's other exports of the VM, unlocks the disks, and changes nothing in the
+ * perimeter. The arguments must outlive the result. */
 enum exit_code backup_export_open(struct client_session *session,
                                   const struct export_request *request,
                                   struct backup_export **ret_backup);

@@ -1,4 +1,5 @@
 /* Exports a VM through its coordinator and its node (backup.h). */
+#include "lib/base/descriptor.h"
 #include "lib/client/backup/backup_disk.h"
 #include "lib/client/backup/vm_extras.h"
 #include "lib/client/base/files.h"
@@ -14,6 +15,7 @@ struct backup_export {
     struct client_session *session;
     struct owned_vm vm;
     const struct export_request *request;
+    struct export_lock lock;
     struct backup_sources sources;
     struct vm_spec spec;
     struct bytes boot_data; /* The specification points into it. */
@@ -25,6 +27,7 @@ void backup_export_free(struct backup_export *backup)
     backup_sources_free(&backup->sources);
     wiped_bytes_cleanup(&backup->boot_data);
     owned_vm_free(&backup->vm);
+    fd_close(&backup->lock.fd);
     free(backup);
 }
 
@@ -59,6 +62,23 @@ static enum exit_code spec_read(struct backup_export *backup)
     return EXIT_DONE;
 }
 
+static enum exit_code vm_open_in_turn(struct backup_export *backup)
+{
+    struct digest id;
+
+    CLIENT_TRY(vm_owner_open(backup->session, backup->request->word, &backup->vm));
+    id = backup->vm.id;
+    CLIENT_TRY(export_lock_take(backup->session, &id, &backup->lock));
+    if (!backup->lock.has_waited) {
+        return EXIT_DONE;
+    }
+    /* Its disks and snapshots may have changed meanwhile. */
+    owned_vm_free(&backup->vm);
+    backup->vm = (struct owned_vm){0};
+    session_begin_anew(backup->session);
+    return vm_owner_open_by_id(backup->session, &id, &backup->vm);
+}
+
 enum exit_code backup_export_open(struct client_session *session,
                                   const struct export_request *request,
                                   struct backup_export **ret_backup)
@@ -68,8 +88,8 @@ enum exit_code backup_export_open(struct client_session *session,
     if (!backup) {
         return client_fail_status(session_context(session), what, STATUS_NO_MEMORY);
     }
-    *backup = (struct backup_export){.session = session, .request = request};
-    CLIENT_TRY(vm_owner_open(session, request->word, &backup->vm));
+    *backup = (struct backup_export){.session = session, .request = request, .lock.fd = -1};
+    CLIENT_TRY(vm_open_in_turn(backup));
     CLIENT_TRY(vm_lasting_check(session_context(session), what, backup->vm.status));
     CLIENT_TRY(backup_sources_open(session, &backup->vm, request, &backup->sources));
     CLIENT_TRY(spec_read(backup));
@@ -152,7 +172,8 @@ static enum exit_code directory_write(struct backup_export *backup, struct expor
 
 enum exit_code backup_export_write(struct backup_export *backup, struct backup_result *ret_result)
 {
-    struct export_copies copies = {.request = backup->request, .count = backup->sources.count};
+    struct export_copies copies = {
+        .request = backup->request, .lock = &backup->lock, .count = backup->sources.count};
     enum exit_code exit_code;
 
     for (unsigned i = 0; i < copies.count; i++) {
@@ -161,6 +182,7 @@ enum exit_code backup_export_write(struct backup_export *backup, struct backup_r
     }
     exit_code = directory_write(backup, &copies, ret_result);
     export_copies_end(backup->session, &copies);
+    fd_close(&backup->lock.fd);
     ret_result->taken_at_s = copies.at[0].taken_at_s;
     return exit_code;
 }

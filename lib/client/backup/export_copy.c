@@ -16,6 +16,9 @@
 
 enum { NAME_ENTROPY_SIZE = 4, ATTEMPT_COUNT_MAX = 3, PAUSE_MS = 150, WAITS_FOR_SIZE = 100 };
 
+/* After this time, nodes too give up on an export, and remove its files. */
+enum { LEFTOVER_AGE_S = 24 * 3600 };
+
 static const char what[] = "export the VM";
 
 static enum exit_code files_ask(struct client_session *session, const struct export_copy *copy,
@@ -59,18 +62,36 @@ static enum exit_code snapshot_drop(struct client_session *session, const struct
     return session_refusal(session) == REFUSAL_NOT_FOUND ? EXIT_DONE : exit_code;
 }
 
-static enum exit_code leftovers_drop(struct client_session *session, const struct listed_disk *disk)
+/* Nothing shows whether an export on another machine is alive, so only its age can count. */
+static bool is_left_over(const struct export_lock *lock, const Tccp__SnapshotStatus *snapshot)
 {
+    return strcmp(snapshot->name, lock->former_snapshot) == 0 ||
+           snapshot->created_at_s + LEFTOVER_AGE_S < now_s();
+}
+
+static enum exit_code leftovers_drop(struct client_session *session,
+                                     const struct export_copies *copies,
+                                     const struct listed_disk *disk)
+{
+    const struct client_context *client = session_context(session);
+
     for (size_t i = 0; i < disk->status->n_snapshots; i++) {
         const char *name = disk->status->snapshots[i]->name;
 
-        if (is_of_an_export(name)) {
+        if (is_of_an_export(name) && !is_left_over(copies->lock, disk->status->snapshots[i])) {
+            client_warn(client, "export-snapshot-kept",
+                        "the snapshot %s is kept for a day, because an export on another machine "
+                        "may be using it; "
+                        "if none is, run `tccpctl vm snapshot delete %s %s%s`",
+                        name, scoped_name_of(client, copies->request->word).text, name,
+                        listed_disk_option(disk).text);
+        } else if (is_of_an_export(name)) {
             const struct export_copy left = {.disk = disk,
                                              .number = disk->status->snapshots[i]->number};
             OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-            client_note(session_context(session),
-                        "deleting the snapshot %s, which another export has left behind", name);
+            client_note(client, "deleting the snapshot %s, which another export has left behind",
+                        name);
             /* A leader that has changed since then does not know of a copy in the image store. */
             (void)files_ask(session, &left, true, &response);
             CLIENT_TRY(snapshot_drop(session, disk, name));
@@ -98,6 +119,7 @@ static enum exit_code own_snapshots_create(struct client_session *session,
     entropy_fill(entropy, sizeof entropy);
     (void)snprintf(copies->snapshot, sizeof copies->snapshot, EXPORT_SNAPSHOT_PREFIX "%s",
                    hex_short(VIEW_OF_ARRAY(entropy)).text);
+    export_lock_record(copies->lock, copies->snapshot);
     for (unsigned i = 0; i < copies->count; i++) {
         set.disks[i] = *copies->at[i].disk;
     }
@@ -151,7 +173,7 @@ static enum exit_code snapshots_ask(struct client_session *session, struct expor
         exit_code = snapshots_drop(session, copies);
     } else {
         for (unsigned i = 0; exit_code == EXIT_DONE && i < copies->count; i++) {
-            exit_code = leftovers_drop(session, copies->at[i].disk);
+            exit_code = leftovers_drop(session, copies, copies->at[i].disk);
         }
     }
     if (exit_code == EXIT_DONE && copies->why_first_alone[0]) {
@@ -194,7 +216,8 @@ static enum exit_code report_deleted(const struct client_context *client,
                                      const struct export_copies *copies)
 {
     return client_fail(client, EXIT_FAILED,
-                       "a later export of the same VM deletes the snapshot of an earlier export",
+                       "repeat the command; another export of the VM deletes this snapshot if it "
+                       "is a day old, or if its tccpctl is of an earlier release",
                        "cannot %s: its snapshot %s was deleted meanwhile", what, copies->snapshot);
 }
 
@@ -433,7 +456,8 @@ void export_copies_end(struct client_session *session, const struct export_copie
     }
     if (copies->owns_snapshots && (!is_told || snapshots_drop(session, copies) != EXIT_DONE)) {
         client_warn(client, "export-left-behind",
-                    "the snapshot %s may be left behind; the next export deletes it, or use "
+                    "the snapshot %s may be left behind; the next export on this machine deletes "
+                    "it, or use "
                     "`tccpctl vm snapshot delete`",
                     copies->snapshot);
     }

@@ -4,6 +4,7 @@
 #define TCCP_CLIENT_EXPORT_COPY_H
 
 #include "lib/client/backup/backup.h"
+#include "lib/client/backup/export_lock.h"
 #include "lib/client/disk/disk_find.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "lib/protocol/types/disk_state.h"
@@ -24,9 +25,11 @@ struct export_copy {
     struct launch_policy policy;
 };
 
-/* Begins as zeroes but for the request and the disks, of which the VM's first stands first. */
+/* Begins as zeroes but for the request, the lock and the disks, of which the VM's first stands
+ * first. */
 struct export_copies {
     const struct export_request *request;
+    const struct export_lock *lock;
     char snapshot[NAME_LENGTH_MAX + 1];        /* of each of them */
     bool owns_snapshots;                       /* they were asked for here, and may exist */
     char why_first_alone[REFUSAL_DETAIL_SIZE]; /* the node has failed to take them together */

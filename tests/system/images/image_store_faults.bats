@@ -129,6 +129,29 @@ exports_asked_above() {
     client_succeeds
 }
 
+# export_beside LAPTOP WORDS: a second export says the words while one at home is under way, and both succeed.
+export_beside() {
+    local second
+
+    export_held "before-$1"
+    laptop "$1" vm export small "beside-$1" --image small --timeout 120s >second.log 2>&1 3>&- &
+    second=$!
+    eventually 60 tc1 n1 -- grep -q "$2" second.log
+    client_succeeds
+    wait "$second" || { cat second.log; false; }
+    eventually 20 n1 -- is_empty store/objects/exports
+    [ "$(laptop home vm snapshot list small -o json)" = '[]' ]
+}
+
+@test "two exports of a VM on one machine take turns" {
+    export_beside home 'waiting for another export of the VM on this machine'
+}
+
+@test "an export leaves alone the snapshot of one that runs on another machine" {
+    cp -r home/small office/
+    export_beside office 'is kept for a day'
+}
+
 export_abandon() {
     export_held "$1"
     pkill -KILL -P "$client" -x tccpctl
