@@ -99,7 +99,8 @@ static enum exit_code remove_command(struct cli *cli)
     OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *object = value_object();
     struct hex_digest prefix;
-    struct image_removal removal = {.spares_deleted_disks = can_ask(cli)};
+    struct image_removal removal = {.spares_deleted_disks = can_ask(cli),
+                                    .is_forced = option_is_set(cli, "force")};
 
     CLI_TRY(prefix_read(cli, &prefix));
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -119,6 +120,11 @@ OPTIONS(image_push_options) = {
     OPTIONS_END,
 };
 
+OPTIONS(image_remove_options) = {
+    {"force", 0, NULL, "remove it even if another customer or an absent node may need it"},
+    OPTIONS_END,
+};
+
 const struct cli_command image_store_commands[] = {
     {"image", "push", "DIR", 1, 1, "upload a sealed image to the image store",
      "The command uploads the manifest and the files that the store lacks. It never uploads "
@@ -132,9 +138,11 @@ const struct cli_command image_store_commands[] = {
     {"image", "remove", "DIR|ID", 1, 1, "remove an image from the image store",
      "The command refuses while one of your VMs or data disks needs the image, even if the VM "
      "is stopped or a recovery has forgotten it. If only the rescue of a deleted disk needs it, "
-     "the "
-     "command asks at a terminal, and otherwise warns. You can shorten ID to four digits. The "
-     "local directory DIR is not changed.",
-     NULL, remove_command},
+     "the command asks at a terminal, and otherwise warns. You can shorten ID to four digits. The "
+     "local directory DIR is not changed.\n"
+     "Without --force, it also refuses if another customer's VM reads the image, if it is a backup "
+     "with data disks and you have left an imported data disk to others, or if a node has been "
+     "away since a recovery.",
+     image_remove_options, remove_command},
     {0},
 };

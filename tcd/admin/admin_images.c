@@ -2,6 +2,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/protocol/vm/launch_request.h"
 #include "tcd/admin/admin_call.h"
+#include "tcd/core/disk/second_disks.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/reconcile/image/image_search.h"
 #include "tcd/reconcile/image/store_logins.h"
@@ -19,6 +20,46 @@ static uint32_t ceded_vms_count(const struct registry *registry, const struct di
     while ((vm = registry_vm_next(registry, &cursor))) {
         count += vm->state != VM_DELETED && digest_equal(&vm->customer, customer) &&
                  digest_equal(&vm->image, image) && !vm_is_owned_by(vm, customer);
+    }
+    return count;
+}
+
+/* Anybody who knows the location can launch from it. A VM's administrators see that themselves. */
+static uint32_t foreign_vms_count(const struct registry *registry, const struct image_store *store,
+                                  const struct digest *customer, const struct digest *image)
+{
+    const struct object_path path = image_store_image_path(customer, image);
+    const struct vm *vm;
+    size_t cursor = 0;
+    uint32_t count = 0;
+
+    while ((vm = registry_vm_next(registry, &cursor))) {
+        if (vm->state != VM_DELETED && digest_equal(&vm->image, image) &&
+            !vm_is_owned_by(vm, customer)) {
+            OWN(launch_request) struct launch_request request = {0};
+            struct refusal refusal;
+
+            count +=
+                launch_request_parse(bytes_view(&vm->request), &request, &refusal) == STATUS_OK &&
+                view_begins_with(
+                    view_string(image_store_directory(store, request.image_location) ?: ""),
+                    path.text);
+        }
+    }
+    return count;
+}
+
+/* A disk's origin is sealed under its key, so the coordinator cannot tell which image it needs. */
+static uint32_t ceded_disks_count(const struct registry *registry, const struct digest *customer)
+{
+    const struct disk *disk;
+    size_t cursor = 0;
+    uint32_t count = 0;
+
+    while ((disk = registry_second_disk_next(registry, &cursor))) {
+        count += disk->origin.size > 0 && !disk_is_owned_by(disk, customer) &&
+                 (digest_equal(&disk->customer, customer) ||
+                  former_owners_have(bytes_view(&disk->owners.former), customer));
     }
     return count;
 }
@@ -44,6 +85,9 @@ void admin_image_store_get(struct admin_call *call)
     if (digest_of_view(protobuf_view(call->request->image_store_get->image), &image) == STATUS_OK) {
         message.ceded_vm_count =
             ceded_vms_count(admin_registry(admin), &call->session->key_id, &image);
+        message.foreign_vm_count =
+            foreign_vms_count(admin_registry(admin), &store, &call->session->key_id, &image);
+        message.ceded_disk_count = ceded_disks_count(admin_registry(admin), &call->session->key_id);
     }
     admin_answer(call, &message.base);
 }

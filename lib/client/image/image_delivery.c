@@ -192,32 +192,55 @@ static enum exit_code directory_check(const struct store_client *store,
     return client_refuse_with(store->client, "launch the VM", &refusal, hint);
 }
 
-enum exit_code image_delivery_arrange(struct client_session *session,
+enum exit_code image_delivery_arrange(struct client_session *session, struct store_client *store,
                                       const struct image_folder *image, const struct vm_spec *spec,
                                       bool is_dry_run, char location[IMAGE_LOCATION_SIZE])
 {
     const struct client_context *client = session_context(session);
-    OWN(store_client) struct store_client store = {0};
     enum exit_code exit_code;
     uint64_t sent_size;
 
-    CLIENT_TRY(store_client_open(session, &store));
-    if (!store_client_has_login(&store)) {
+    CLIENT_TRY(store_client_open(session, store));
+    if (!store_client_has_login(store)) {
         return snprintf(location, IMAGE_LOCATION_SIZE, "file://%s", image->path) <
                            IMAGE_LOCATION_SIZE &&
                        protocol_text_good(location, REQUEST_LOCATION_LENGTH_MAX)
-                   ? directory_check(&store, session, image)
+                   ? directory_check(store, session, image)
                    : client_fail_usage(
                          client,
                          "the location of the image is longer than %d characters, or not ASCII",
                          REQUEST_LOCATION_LENGTH_MAX);
     }
-    image_delivery_location(&store, &image->image, location);
+    image_delivery_location(store, &image->image, location);
     if (is_dry_run) {
-        client_note(client, "the launch would upload the image to %s", store.config.url);
+        client_note(client, "the launch would upload the image to %s", store->config.url);
         return EXIT_DONE;
     }
-    exit_code = image_delivery_upload(&store, image, spec, &sent_size);
+    exit_code = image_delivery_upload(store, image, spec, &sent_size);
     session_begin_anew(session);
     return exit_code;
+}
+
+void image_delivery_confirm(struct store_client *store, const struct image_folder *image,
+                            const struct vm_spec *spec)
+{
+    const struct client_context *client = store->client;
+    struct client_failure failure = {.code = ""};
+    struct client_context silent;
+    uint64_t sent_size;
+
+    if (!store_client_has_login(store)) {
+        return;
+    }
+    silent = *client;
+    silent.quiet = true;
+    silent.failure = &failure;
+    store->client = &silent;
+    if (image_delivery_upload(store, image, spec, &sent_size) != EXIT_DONE) {
+        client_alert(client, "image-not-confirmed",
+                     "the store may no longer have the image, so run `tccpctl image push %s`: %s",
+                     image->path, failure.text);
+    }
+    store->client = client;
+    session_restart_timeout(store->session);
 }

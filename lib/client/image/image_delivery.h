@@ -28,10 +28,14 @@ enum exit_code image_delivery_upload(struct store_client *store, const struct im
 /*
  * Sets the location of a launch that names none. With a store and a login, it uploads the
  * image, except in a dry run. Otherwise the location is the image's own directory, and it
- * refuses if no node can open the image there.
+ * refuses if no node can open the image there. *store is as for store_client_open().
  */
-enum exit_code image_delivery_arrange(struct client_session *session,
+enum exit_code image_delivery_arrange(struct client_session *session, struct store_client *store,
                                       const struct image_folder *image, const struct vm_spec *spec,
                                       bool is_dry_run, char location[IMAGE_LOCATION_SIZE]);
+/* Once the VM exists, `image remove` keeps its image. This uploads what was removed before then, if
+ * the store was used. The launch has succeeded by now, so a failure is only a warning. */
+void image_delivery_confirm(struct store_client *store, const struct image_folder *image,
+                            const struct vm_spec *spec);
 
 #endif

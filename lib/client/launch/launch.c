@@ -144,7 +144,8 @@ static enum exit_code fence_choose(struct launch_job *launch)
     return EXIT_DONE;
 }
 
-static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
+static enum exit_code request_make(struct launch_job *launch, struct store_client *store,
+                                   bool is_dry_run)
 {
     if (launch->request->is_repeat) {
         return EXIT_DONE;
@@ -165,8 +166,8 @@ static enum exit_code request_make(struct launch_job *launch, bool is_dry_run)
         CLIENT_TRY(launch_record_retire(launch, launch->former_record_path));
     }
     if (!launch->request->location) {
-        CLIENT_TRY(image_delivery_arrange(launch->session, &launch->source->image, &launch->spec,
-                                          is_dry_run, launch->location));
+        CLIENT_TRY(image_delivery_arrange(launch->session, store, &launch->source->image,
+                                          &launch->spec, is_dry_run, launch->location));
     }
     if (launch->request->context_is_from_join) {
         CLIENT_TRY(fence_choose(launch));
@@ -250,13 +251,15 @@ enum exit_code launch_perform(struct client_session *session, struct launch_job 
 {
     const struct launch_source *source = launch->source;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    OWN(store_client) struct store_client store = {0};
 
     CLIENT_TRY(begin(session, launch, false));
     /* This outlasts a failure, which the operator can cause in the hope of a careless retry. */
     image_protection_store(launch->client, &source->image, source->key_file,
                            secret_view(&source->key), image_protection_of_spec(&launch->spec));
-    CLIENT_TRY(request_make(launch, false));
+    CLIENT_TRY(request_make(launch, &store, false));
     CLIENT_TRY(request_submit(launch, &response));
+    image_delivery_confirm(&store, &source->image, &launch->spec);
     launch->audit_leaf = response->done->leaf_index;
     launch->revision = response->done->revision;
     launch_compat_warn(launch, response->done->guest_version);
@@ -279,9 +282,10 @@ enum exit_code launch_try(struct client_session *session, struct launch_job *lau
                           Tccp__AdminResponse **ret_response)
 {
     OWN(launch_message) struct launch_message message = {0};
+    OWN(store_client) struct store_client store = {0};
 
     CLIENT_TRY(begin(session, launch, true));
-    CLIENT_TRY(request_make(launch, true));
+    CLIENT_TRY(request_make(launch, &store, true));
     CLIENT_TRY(launch_message_make(launch, &message));
     return session_ask(session, SESSION_READ, "try the launch",
                        ADMIN_REQUEST(vm_launch_check, &message.body), ret_response);

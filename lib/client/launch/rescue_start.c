@@ -169,9 +169,11 @@ enum exit_code client_vm_start_rescue(struct client_session *session,
     CLIENT_TRY(launch_source_open(client, request->directory, &source));
     CLIENT_TRY(start_check(session, target, request, &source, result));
     if (!request->location) {
+        OWN(store_client) struct store_client store = {0};
+
         /* If the image is a backup, its data disks are not needed. */
-        CLIENT_TRY(
-            image_delivery_arrange(session, &source.image, &(struct vm_spec){0}, false, location));
+        CLIENT_TRY(image_delivery_arrange(session, &store, &source.image, &(struct vm_spec){0},
+                                          false, location));
     }
     CLIENT_TRY(vm_start_prepare(session, target, result));
     /* The upload and the stop have taken time, so the generation is read only now. */

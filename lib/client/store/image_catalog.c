@@ -176,18 +176,27 @@ static enum exit_code image_find(struct store_client *store, const char *prefix,
                                     count, prefix);
 }
 
-static enum exit_code unused_check(struct client_session *session, const char *location)
+static enum exit_code users_name(struct client_session *session, const char *location,
+                                 struct name_list *ret_names)
 {
     OWN(image_users) struct image_users users = {0};
-    struct name_list names = {""};
 
+    *ret_names = (struct name_list){""};
     session_restart_timeout(session);
     CLIENT_TRY(image_users_find(session, &users));
     for (size_t i = 0; i < users.count; i++) {
         if (image_user_needs(&users.items[i], location)) {
-            name_list_add(&names, users.items[i].title);
+            name_list_add(ret_names, users.items[i].title);
         }
     }
+    return EXIT_DONE;
+}
+
+static enum exit_code unused_check(struct client_session *session, const char *location)
+{
+    struct name_list names;
+
+    CLIENT_TRY(users_name(session, location, &names));
     return !names.text[0] ? EXIT_DONE
                           : client_fail(session_context(session), EXIT_FAILED,
                                         "a disk holds only what differs from its image, so the "
@@ -195,22 +204,87 @@ static enum exit_code unused_check(struct client_session *session, const char *l
                                         "cannot remove the image: it is needed by %s", names.text);
 }
 
-static enum exit_code ceded_check(struct client_session *session, const struct digest *image)
+static enum exit_code late_users_check(struct client_session *session, const char *location)
 {
+    struct name_list names;
+
+    CLIENT_TRY(users_name(session, location, &names));
+    return !names.text[0]
+               ? EXIT_DONE
+               : client_fail(
+                     session_context(session), EXIT_FAILED,
+                     "put it back with `tccpctl image push DIR`, from the directory of that launch",
+                     "the image was removed, but a launch has used it meanwhile: it is needed by "
+                     "%s",
+                     names.text);
+}
+
+/* Stays true unless the store has a manifest that shows otherwise. */
+static bool may_have_data_disks(struct store_client *store, const struct digest *image)
+{
+    OWN(bytes) struct bytes document = {0};
+    struct image_manifest manifest;
+    struct refusal refusal;
+
+    return store_client_load(store, image_store_image_path(&store->customer, image).text,
+                             IMAGE_MANIFEST_FILE, image, IMAGE_MANIFEST_SIZE_MAX, &document,
+                             &refusal) != STATUS_OK ||
+           image_manifest_parse(bytes_view(&document), &manifest, &refusal) != STATUS_OK ||
+           manifest.second_disk_count > 0;
+}
+
+static enum exit_code others_check(struct store_client *store, const struct image_removal *removal)
+{
+    const Tccp__ImageStore *counts;
     Tccp__ImageStoreGet request = TCCP__IMAGE_STORE_GET__INIT;
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
 
-    request.image = protobuf_data(digest_view(image));
-    CLIENT_TRY(session_ask_if_known(session, "find out whether the image is in use",
+    request.image = protobuf_data(digest_view(&removal->image));
+    CLIENT_TRY(session_ask_if_known(store->session, "find out whether the image is in use",
                                     ADMIN_REQUEST(image_store_get, &request), &response));
-    return !response || response->image_store->ceded_vm_count == 0
+    if (!response) {
+        return EXIT_DONE;
+    }
+    counts = response->image_store;
+    if (counts->ceded_vm_count > 0) {
+        return client_fail(store->client, EXIT_FAILED,
+                           "the image has to stay until their administrators have deleted them; "
+                           "`tccpctl vm copy` gives them a VM with an image of its own",
+                           "cannot remove the image: it is needed by VMs that you have launched "
+                           "and no longer administer (%u)",
+                           counts->ceded_vm_count);
+    }
+    if (!removal->is_forced && counts->foreign_vm_count > 0) {
+        return client_fail(store->client, EXIT_FAILED,
+                           "`tccpctl vm copy` gives their owners a VM with an image of its own; "
+                           "--force removes the image, and breaks their disks",
+                           "cannot remove the image: it is needed by other customers' VMs (%u)",
+                           counts->foreign_vm_count);
+    }
+    if (!removal->is_forced && counts->ceded_disk_count > 0 &&
+        may_have_data_disks(store, &removal->image)) {
+        return client_fail(store->client, EXIT_FAILED,
+                           "pass --force if none of them was imported from this backup",
+                           "cannot remove the image: it may be needed by imported data disks that "
+                           "you no longer administer (%u)",
+                           counts->ceded_disk_count);
+    }
+    return EXIT_DONE;
+}
+
+/* After a recovery, only the nodes know of the disks that the coordinator has forgotten. */
+static enum exit_code absent_nodes_check(struct client_session *session)
+{
+    OWN(disk_copies) struct disk_copies forgotten = {0};
+
+    CLIENT_TRY(disk_copies_list_forgotten(session, &forgotten));
+    return !forgotten.is_incomplete
                ? EXIT_DONE
                : client_fail(session_context(session), EXIT_FAILED,
-                             "the image has to stay until their administrators have deleted them; "
-                             "`tccpctl vm copy` gives them a VM with an image of its own",
-                             "cannot remove the image: it is needed by VMs that you have launched "
-                             "and no longer administer (%u)",
-                             response->image_store->ceded_vm_count);
+                             "repeat the command when the node is back, or pass --force if you "
+                             "keep the image's directory",
+                             "cannot remove the image: a node that has not listed its disks since "
+                             "a recovery may have one that needs it");
 }
 
 /* A rescue needs the image too, and the coordinator has no record of the disks that it reads. */
@@ -288,8 +362,9 @@ enum exit_code image_remove(struct client_session *session, const char *prefix,
     CLIENT_TRY(image_find(&store, prefix, &removal->image));
     image_delivery_location(&store, &removal->image, location);
     CLIENT_TRY(unused_check(session, location));
-    CLIENT_TRY(ceded_check(session, &removal->image));
+    CLIENT_TRY(others_check(&store, removal));
     CLIENT_TRY(copies_check(session, removal));
+    CLIENT_TRY(removal->is_forced ? EXIT_DONE : absent_nodes_check(session));
     if (removal->deleted_disks.text[0] && removal->spares_deleted_disks) {
         return EXIT_DONE;
     }
@@ -300,5 +375,5 @@ enum exit_code image_remove(struct client_session *session, const char *prefix,
                     "deleted disks (%s) can now be rescued only with a local copy of the image",
                     removal->deleted_disks.text);
     }
-    return EXIT_DONE;
+    return late_users_check(session, location);
 }

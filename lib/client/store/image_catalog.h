@@ -3,6 +3,9 @@
  * - Only an image that the caller has signed for this perimeter is uploaded.
  * - An image is not removed if one of the caller's VMs or data disks is found to need it, or
  *   a copy of a disk that a recovery has forgotten.
+ * - Only force removes one that another customer or an absent node may need.
+ * - A removal looks for users again afterwards, and a launch looks at the store again once the VM
+ *   exists. So if they overlap, one of them notices.
  */
 #ifndef TCCP_CLIENT_IMAGE_CATALOG_H
 #define TCCP_CLIENT_IMAGE_CATALOG_H
@@ -38,6 +41,7 @@ enum exit_code image_list(struct client_session *session, struct image_catalog *
 
 struct image_removal {
     bool spares_deleted_disks; /* Nothing is removed if there are any. */
+    bool is_forced;            /* Others' needs and doubts do not keep the image. */
     /* These are results. */
     struct digest image;
     struct name_list deleted_disks; /* whose rescue needs the image */

@@ -245,6 +245,55 @@ log_has() {
     [ -n "$(listed ceded .image)" ]
 }
 
+dave() {
+    local addresses
+
+    mapfile -t addresses < <(perimeter_addresses)
+    perimeter_tool "$@" "${addresses[@]}" --perimeter "$(<id)" --identity home/dave.key
+}
+
+@test "only force removes an image that another customer's VM reads" {
+    seal lent 1M
+    laptop home image push lent -q -o json >pushed.json
+    perimeter_ctl user add dave --role customer --public-key home/dave.key.pub
+    dave user enroll --wait
+    dave vm launch home/lent --name lent --signed-by carol.key.pub --location "$(jq -r .location pushed.json)" --no-wait
+    run -1 laptop home image remove lent
+    [[ $output == *"other customers' VMs (1)"*--force* ]]
+    laptop home image remove lent --force
+}
+
+@test "only force removes a backup from which a data disk that was left to another may come" {
+    seal origin 1M
+    laptop home vm launch origin --name origin --wait
+    laptop home vm stop origin --force --yes --wait
+    laptop home vm disk add origin left 16M --wait
+    laptop home vm export origin parts
+    laptop home vm delete origin --yes
+    laptop home vm disk remove left --yes
+    laptop home vm import parts --name parts --wait
+    laptop home vm stop parts --force --yes --wait
+    laptop home vm owner add parts dave.key.pub --role admin --yes
+    laptop home vm owner remove parts "$key_id" --yes
+    dave vm disk detach parts left --owner "$key_id" --wait
+    dave vm delete parts --owner "$key_id" --yes
+    run -1 laptop home image remove parts
+    [[ $output == *"data disks that you no longer administer (1)"*--force* ]]
+    laptop home image remove origin
+    laptop home image remove parts --force
+}
+
+@test "a launch puts back what was removed during its upload" {
+    seal raced 1M
+    store_server_restart "if (\$request ~ \"^PUT .*$(jq -r .disk raced.json)\") { return 503; }"
+    client_start vm launch raced --name raced --no-wait
+    client_says 'HTTP status 503.*trying again'
+    laptop home image remove raced
+    store_server_restart
+    client_finish
+    [ "$(listed raced .complete)" = true ]
+}
+
 @test "a launch and an export wait out an outage and name it, in a store that serves nobody without a login" {
     local private='auth_basic private;'
 
@@ -263,4 +312,21 @@ log_has() {
     client_says 'waiting for the image store.*503'
     store_server_restart "location / { $private }"
     client_finish
+}
+
+@test "after a recovery, only force removes an image while a node is away" {
+    local key
+
+    seal spare 1M
+    laptop home image push spare
+    process_signal n1 -KILL
+    process_end n1
+    perimeter_local tc1 cluster recover --out first
+    for key in 1 2; do
+        perimeter_tool ete recover first --manifest manifest.signed --key "ete/key-$key.pem" --yes
+    done
+    perimeter_local tc1 cluster recover --order first.order --wait --timeout 60s
+    run -1 laptop home image remove spare
+    [[ $output == *"has not listed its disks since a recovery"*--force* ]]
+    laptop home image remove spare --force
 }
