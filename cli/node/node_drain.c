@@ -42,6 +42,7 @@ struct drain {
     uint64_t held;            /* VMs and copies that the node has not reported as gone */
     uint64_t resting;         /* its stopped and lost VMs, which it keeps and which do not move */
     struct progress progress; /* of the local disks that are on their way */
+    bool needs_mobility; /* It costs the leader a search for each VM, so it is seldom asked for. */
     char waiting[NAMES_SIZE + 128];
 };
 
@@ -54,14 +55,19 @@ static void share_look(struct drain_vm *vm, const Tccp__VmStatus *status, const 
     const bool is_absent = status->share_service.len > 0 && !status->share_service_connected;
     const bool is_under_way = status->migration != 0 || vm_is_being_saved(status);
     const bool waits = status->share_waits_since_s != 0;
+    /* The share would not help such a VM, and the refusal of its migration names the cause. */
+    const bool cannot_move = status->mobility == TCCP__MOBILITY__MOBILITY_NO_DESTINATION ||
+                             status->mobility == TCCP__MOBILITY__MOBILITY_FORBIDDEN;
     const bool is_unserved =
-        waits ? is_absent || *status->share_denial : is_absent && !is_under_way;
+        waits ? is_absent || *status->share_denial : is_absent && !is_under_way && !cannot_move;
 
     if (is_unserved && vm->unserved_rounds < DRAIN_SHARE_ROUNDS) {
         vm->unserved_rounds++;
     } else if (vm->unserved_rounds > 0 && vm->unserved_rounds < DRAIN_SHARE_ROUNDS) {
         vm->unserved_rounds = 0;
-        vm->reason[0] = '\0';
+        if (vm->state != DRAIN_LEFT) {
+            vm->reason[0] = '\0';
+        }
     }
     vm->must_cancel = vm->unserved_rounds == DRAIN_SHARE_ROUNDS && waits && status->migration != 0;
     if (is_unserved && vm->state != DRAIN_LEFT) {
@@ -418,12 +424,16 @@ static enum exit_code node_look(struct drain *drain)
 static enum exit_code look(struct drain *drain)
 {
     OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    Tccp__VmsList list = TCCP__VMS_LIST__INIT;
 
-    CLI_TRY(vms_ask(drain->session, &response));
+    list.knows_owners = true;
+    list.with_mobility = drain->needs_mobility;
+    CLI_TRY(vms_ask_pages(drain->session, list, &response));
     for (size_t i = 0; i < drain->count; i++) {
         struct drain_vm *vm = &drain->vms[i];
 
         drain_vm_look(vm, status_of(response->vms, &vm->subject.vm), drain->node);
+        drain->needs_mobility |= vm->unserved_rounds > 0;
     }
     drain->resting = 0;
     for (size_t i = 0; i < response->vms->n_vms; i++) {

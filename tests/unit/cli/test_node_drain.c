@@ -112,6 +112,27 @@ TEST(a_service_that_returns_soon_does_not_keep_a_vm_from_moving)
     assert_string_equal(vm.reason, "");
 }
 
+TEST(the_share_is_not_blamed_for_a_vm_that_could_not_move_with_it)
+{
+    static const Tccp__Mobility obstacles[] = {TCCP__MOBILITY__MOBILITY_NO_DESTINATION,
+                                               TCCP__MOBILITY__MOBILITY_FORBIDDEN};
+    const struct refusal refusal = refusal_make(REFUSAL_NO_PLACEMENT, "there is no other node");
+
+    for (size_t i = 0; i < ARRAY_SIZE(obstacles); i++) {
+        struct drain_vm vm = {.state = DRAIN_WAITS};
+        Tccp__VmStatus status = status_of("running", "n1", 0, 0);
+
+        status.share_service = protobuf_data(view_string("a key"));
+        drain_vm_look(&vm, &status, "n1");
+        status.mobility = obstacles[i];
+        drain_vm_look(&vm, &status, "n1");
+        assert_int_equal(vm.unserved_rounds, 0);
+        drain_vm_refused(&vm, &refusal);
+        look_patiently(&vm, &status);
+        assert_non_null(strstr(vm.reason, refusal.detail));
+    }
+}
+
 TEST(a_migration_whose_share_is_denied_is_cancelled_and_not_tried_again)
 {
     struct drain_vm vm = {.state = DRAIN_WAITS};
