@@ -20,6 +20,8 @@ static const struct {
     [PROTECTION_GAP_OLD_FORMAT] = {"old-format", "a VM of format 1 needs its launch record"},
     [PROTECTION_GAP_NOT_RUNNING] = {"not-running", "only a running VM has a proof"},
     [PROTECTION_GAP_NO_PROOF] = {"no-proof", "there is no proof of its current run yet"},
+    [PROTECTION_GAP_MANIFEST_EXPIRED] = {"manifest-expired",
+                                         "the perimeter's manifest has expired"},
 };
 
 struct vm_protection vm_protection_of_verdict(const struct launch_verdict *verdict)

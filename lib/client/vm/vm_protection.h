@@ -28,6 +28,7 @@ enum protection_gap {
     PROTECTION_GAP_OLD_FORMAT,
     PROTECTION_GAP_NOT_RUNNING,
     PROTECTION_GAP_NO_PROOF,
+    PROTECTION_GAP_MANIFEST_EXPIRED,
 };
 
 struct vm_protection {
@@ -52,7 +53,8 @@ bool vm_protection_is_protected(const struct vm_protection *protection);
 const char *vm_protection_word(const struct vm_protection *protection);
 /* Stable, for JSON: "strict", "closed", "ordinary", "development", "unverified" or "failed". */
 const char *vm_protection_code(const struct vm_protection *protection);
-/* Stable, for JSON: "no-key", "old-format", "not-running" or "no-proof". NULL unless unverified. */
+/* Stable, for JSON: "no-key", "old-format", "not-running", "no-proof" or "manifest-expired". NULL
+ * unless unverified. */
 const char *vm_protection_gap_code(const struct vm_protection *protection);
 /* One sentence, with its full stop, and more for a key share and a dedicated node. `name` is the
  * VM's. */

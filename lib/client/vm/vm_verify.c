@@ -1,5 +1,6 @@
 #include "lib/client/vm/vm_verify.h"
 
+#include "lib/base/time_text.h"
 #include "lib/client/base/proof_basis.h"
 #include "lib/client/session/trust.h"
 #include "lib/client/vm/owned_labels.h"
@@ -32,6 +33,7 @@ struct survey {
     struct proof_basis basis;     /* without a key if the bundle does not hold */
     struct refusal basis_refusal; /* why it does not */
     struct digest documents;      /* of the bundle and the statements */
+    bool has_expired_manifest;    /* A proof can then fail, but protects nothing. */
 };
 
 static void survey_free(struct survey *survey)
@@ -45,7 +47,7 @@ static void survey_free(struct survey *survey)
 static enum exit_code basis_fetch(struct survey *survey, bool needs_statements)
 {
     struct client_session *session = survey->session;
-    struct bundle_expectation expectation = {.now_s = now_s()};
+    struct bundle_expectation expectation = {.now_s = now_s(), .tolerate_expired_manifest = true};
     OWN(bytes) struct bytes bytes = {0}, closed = {0}, strict = {0};
     OWN(bundle) struct bundle *bundle = NULL;
     struct digest digests[3];
@@ -63,6 +65,13 @@ static enum exit_code basis_fetch(struct survey *survey, bool needs_statements)
     if (bundle_check(bytes_view(&bytes), &expectation, &bundle, &survey->basis_refusal) !=
         STATUS_OK) {
         return EXIT_DONE;
+    }
+    survey->has_expired_manifest = bundle->manifest_expired;
+    if (bundle->manifest_expired) {
+        client_alert(session_context(session), refusal_name(REFUSAL_MANIFEST_EXPIRED),
+                     "no VM can be verified, because the perimeter's manifest expired at %s; ask "
+                     "the operator for a new one, and check this machine's clock",
+                     time_show(bundle->manifest->not_after_s).text);
     }
     return client_check(
         session_context(session), "read the perimeter",
@@ -168,6 +177,9 @@ static struct vm_protection protection_of_ended(const struct survey *survey,
         return unverified(PROTECTION_GAP_NOT_RUNNING);
     }
     if (vm_protection_is_protected(&protection)) {
+        if (survey->has_expired_manifest) {
+            return unverified(PROTECTION_GAP_MANIFEST_EXPIRED);
+        }
         if (!survey->basis.is_closed || vm->epoch != survey->basis.scope.epoch) {
             return unverified(PROTECTION_GAP_NOT_RUNNING);
         }
@@ -212,6 +224,10 @@ static enum exit_code prove(const struct survey *survey, const struct owned_vm *
     }
     if (proof_check(survey, owned, bytes_view(&proof), &verdict, &refusal) != STATUS_OK) {
         fail(survey, owned->status, &refusal, entry, result);
+        return EXIT_DONE;
+    }
+    if (survey->has_expired_manifest) {
+        result->protection = unverified(PROTECTION_GAP_MANIFEST_EXPIRED);
         return EXIT_DONE;
     }
     result->protection = vm_protection_of_verdict(&verdict);
@@ -293,7 +309,8 @@ static bool recall(const struct survey *survey, const Tccp__VmStatus *vm,
         return true;
     }
     run = run_digest(survey, &settings, vm);
-    if (!survey->reuses_proofs || !digest_equal(&run, &entry->run) ||
+    if (!survey->reuses_proofs || survey->has_expired_manifest ||
+        !digest_equal(&run, &entry->run) ||
         (vm_protection_is_protected(&entry->protection) && age_s > PROTECTED_REUSE_S)) {
         return false;
     }

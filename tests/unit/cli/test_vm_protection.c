@@ -31,18 +31,19 @@ struct cloud {
 };
 
 /* The manifest of the tests' perimeter has fixed dates, but this client has a real clock. */
-static void bundle_make(struct cloud *cloud)
+static void bundle_make(struct cloud *cloud, struct view last_day)
 {
-    static const char end[] = "not_after = 2";
+    static const char end[] = "not_after = ";
     const struct perimeter_test *perimeter = cloud->world->perimeter;
     OWN(bytes) struct bytes text = perimeter_test_manifest_text(perimeter, 1, 1), manifest = {0};
     OWN(bytes) struct bytes dated = perimeter_test_bundle_at(perimeter, 1, 1, now_s());
     Tccp__PerimeterBundle *bundle = tccp__perimeter_bundle__unpack(NULL, dated.size, dated.data);
-    char *year = memmem(text.data, text.size, end, strlen(end));
+    char *line = memmem(text.data, text.size, end, strlen(end));
     struct text_error error;
 
-    assert_non_null(year);
-    year[strlen(end)] = '1';
+    assert_non_null(line);
+    memcpy(line + strlen(end), last_day.data, last_day.size);
+    bytes_free(&cloud->bundle);
     assert_ok(manifest_text_compile(bytes_view(&text), &manifest, &error));
     tccp__signed_document__free_unpacked(bundle->manifest, NULL);
     bundle->manifest =
@@ -241,7 +242,7 @@ static int set_up(void **state)
     };
     cloud->scope = (struct scope){cloud->world->perimeter->root.id, 1};
     cloud->vm.name = protobuf_string("web");
-    bundle_make(cloud);
+    bundle_make(cloud, view_string("2127-01-01"));
     request_make(cloud);
     statement_sign(cloud, 0x3);
     cloud->vm.vm = protobuf_data(digest_view(&cloud->fields.vm));
@@ -286,6 +287,17 @@ TEST_WITH(a_proof_under_another_key_fails_loudly_each_time, set_up, tear_down)
         assert_true(is_listed_as(cloud, "PROOF FAILED"));
         assert_non_null(strstr(cloud->said.error, "not made with this VM's key"));
     }
+}
+
+TEST_WITH(an_expired_manifest_is_named_and_hides_no_failed_proof, set_up, tear_down)
+{
+    struct cloud *cloud = *state;
+
+    bundle_make(cloud, view_string("2026-01-02"));
+    assert_true(is_listed_as(cloud, "unverified"));
+    assert_non_null(strstr(cloud->said.error, "manifest expired at 2026-01-02"));
+    cloud->key[0]++;
+    assert_true(is_listed_as(cloud, "PROOF FAILED"));
 }
 
 TEST_WITH(a_protected_vm_cannot_be_listed_under_another_name, set_up, tear_down)
