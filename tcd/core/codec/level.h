@@ -78,6 +78,7 @@ enum {
     LEVEL_PRIVATE_NETWORKS = 9, /* VMs join private networks */
     LEVEL_DEDICATED = 9,        /* nodes are reserved for one customer */
     LEVEL_TEAM_DOCUMENTS = 9,   /* EC2 endpoints share their records, and their teams' disks */
+    LEVEL_FRESH_REBOOTS = 9,    /* a reboot clears the reason for a failed migration */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

@@ -149,6 +149,11 @@ enum refusal_code guest_rebooted(struct registry *registry, const struct command
     }
     vm->guest.reboot_requested = false;
     vm->guest.rebooted_at_s = registry_now(registry).date_s;
+    /* Like a start, this makes the reason for a failed migration a thing of the past. */
+    if (registry_level(registry) >= LEVEL_FRESH_REBOOTS && vm->state == VM_RUNNING &&
+        vm->last_migration != 0 && !vm->last_migration_done) {
+        vm_explain(vm, "");
+    }
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
 }

@@ -330,6 +330,22 @@ TEST(a_reboot_is_done_when_the_owners_node_names_the_last_one)
     assert_verdict(rebooted(0, 2), "wrong-state");
 }
 
+TEST(the_reason_for_a_failed_migration_does_not_outlive_a_reboot)
+{
+    struct command command;
+
+    fixture_migrate(&fixture, GUEST, 1);
+    command = fixture_migration_command(&fixture, COMMAND_MIGRATION_ABORTED, GUEST, 0);
+    (void)strcpy(command.migration.reason, "the link is gone");
+    fixture_must(&fixture, command);
+    fixture_grant(&fixture, GUEST);
+    fixture_must(&fixture, OF_GUEST(COMMAND_RESUMED));
+    fixture_must(&fixture, OF_GUEST(COMMAND_VM_REBOOT_REQUESTED));
+    assert_string_equal(fixture_vm(&fixture, GUEST)->detail, "the link is gone");
+    fixture_must(&fixture, rebooted(0, 1));
+    assert_string_equal(fixture_vm(&fixture, GUEST)->detail, "");
+}
+
 TEST(a_reboot_does_not_outlive_the_run)
 {
     fixture_must(&fixture, OF_GUEST(COMMAND_VM_REBOOT_REQUESTED));
