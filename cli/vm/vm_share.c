@@ -45,6 +45,8 @@ const struct cli_command vm_share_commands[] = {
      "The command does for one VM what tccp-share does at all times: it verifies the node that is "
      "waiting, and sends it the share. Any administrator of the VM can run it, and it does not "
      "need the service's key. Commands that wait for the VM do the same by themselves.\n"
+     "They obey the pin that `tccp-share approve` has set for you on this machine. A pin on "
+     "another machine does not bind them, even if the VM's service runs there.\n"
      "If a start or a migration is under way, the command waits until that is over. It fails with "
      "the reason if the node must not get the share.\n"
      "Example:\n"
