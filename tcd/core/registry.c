@@ -101,14 +101,32 @@ uint64_t state_number_after(const struct registry *registry, uint64_t number)
     return (number > floor ? number : floor) + 1;
 }
 
+enum { NUMBERS_PER_S = 128 };
+
 /* The time of a suspicion only rises, and cannot itself be rolled back. */
 uint64_t state_request_number_after(const struct registry *registry, uint64_t number)
 {
-    enum { NUMBERS_PER_S = 128 };
     const struct perimeter *perimeter = &registry->perimeter;
     const uint64_t time_s = min_u64(perimeter->rollback_suspected_s, ERA_SPAN / 2 / NUMBERS_PER_S);
 
     return max_u64(number, era_floor(perimeter->era) + time_s * NUMBERS_PER_S) + 1;
+}
+
+/* Closed members notice a rollback. Their operator is not trusted, and could set the date ahead to
+ * use up the very numbers to which the next suspicion jumps. */
+uint64_t state_dated_number_after(const struct registry *registry, uint64_t number)
+{
+    const struct perimeter *perimeter = &registry->perimeter;
+    const uint64_t date_s = registry_now(registry).date_s;
+
+    if (registry->level >= LEVEL_DATED_NUMBERS && perimeter->closed_members.size == 0 &&
+        date_s > 1 && date_s < ERA_SPAN / 2 / NUMBERS_PER_S) {
+        /* The lag keeps these numbers apart from those to which a suspicion jumps. */
+        const uint64_t dated = (date_s - 1) * NUMBERS_PER_S - NUMBERS_PER_S / 2;
+
+        number = max_u64(number, era_floor(perimeter->era) + dated);
+    }
+    return state_request_number_after(registry, number);
 }
 
 enum refusal_code state_refuse(struct registry *registry, enum refusal_code code,

@@ -105,6 +105,9 @@ uint64_t state_number_after(const struct registry *registry, uint64_t number);
 /* The same for a request that a node takes for done if it has seen its number. These numbers also
  * jump after a suspected rollback, which may have forgotten some. */
 uint64_t state_request_number_after(const struct registry *registry, uint64_t number);
+/* The same, but it also keeps up with the date, which goes on while the state is rolled back. So it
+ * does not repeat after a rollback that nobody has noticed, unless the date was wrong. */
+uint64_t state_dated_number_after(const struct registry *registry, uint64_t number);
 
 /* malloc and calloc that abort: see registry.h. */
 void *state_alloc(size_t count, size_t size);

@@ -78,6 +78,7 @@ enum {
     LEVEL_PRIVATE_NETWORKS = 9, /* VMs join private networks */
     LEVEL_DEDICATED = 9,        /* nodes are reserved for one customer */
     LEVEL_TEAM_DOCUMENTS = 9,   /* EC2 endpoints share their records, and their teams' disks */
+    LEVEL_DATED_NUMBERS = 9,    /* the numbers of requests to nodes keep up with the date */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

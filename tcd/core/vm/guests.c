@@ -133,7 +133,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
     }
     ownership_note_action(registry, vm, ACTION_REBOOT);
     vm->guest.reboot_requested = true;
-    vm->guest.reboot_number = state_request_number_after(registry, vm->guest.reboot_number);
+    vm->guest.reboot_number = state_dated_number_after(registry, vm->guest.reboot_number);
     vm->guest.reboot_grace_ms = command->vm.grace_ms;
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
@@ -168,7 +168,7 @@ enum refusal_code guest_allow(struct registry *registry, const struct command *c
     if (registry_level(registry) >= LEVEL_FORGOTTEN_RUNS) {
         vm->recall.is_firewall_partial = false;
     }
-    vm->guest.allow_number = state_request_number_after(registry, vm->guest.allow_number);
+    vm->guest.allow_number = state_dated_number_after(registry, vm->guest.allow_number);
     vm_note_aside(registry, vm);
     audit_text(registry, "allow", vm->guest.allow);
     if (registry->level >= LEVEL_LOST_HISTORY) {

@@ -82,4 +82,8 @@ void fixture_delete(struct fixture *fixture, unsigned vm);
 /* The registry is replaced by what its snapshot restores, whose snapshot is the same. */
 void fixture_restore(struct fixture *fixture);
 
+/* The firewalls, reboots and snapshots of the fixture's commands are numbered from above this,
+ * because of the date of those commands. */
+#define FIXTURE_NUMBER_FLOOR (UINT64_C(1500000000) * 128 - 192)
+
 #endif

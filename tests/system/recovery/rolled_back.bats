@@ -152,3 +152,26 @@ has_conflict() {
     customer vm owner remove settings bob.key.pub
     shows settings '.owners_condition == null'
 }
+
+is_later_than() {
+    [ "$(date +%s)" -gt "$1" ]
+}
+
+admits_port() {
+    nft list ruleset | grep "dport $1"
+}
+
+@test "a firewall that is set before the node reconnects replaces the forgotten one" {
+    local forgotten_s
+
+    state_save
+    customer vm allow settings tcp/7070 --wait
+    forgotten_s=$(date +%s)
+    pkill -STOP -P "$(process_pid n1)" -x nodeagent
+    state_return
+    eventually 5 -- is_later_than "$forgotten_s"
+    customer vm allow settings tcp/6060
+    pkill -CONT -P "$(process_pid n1)" -x nodeagent
+    eventually 60 tc1 n1 -- admits_port 6060
+    refute admits_port 7070
+}

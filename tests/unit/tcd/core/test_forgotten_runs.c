@@ -107,11 +107,11 @@ TEST(later_requests_get_numbers_that_the_node_has_not_seen)
     command = OF_VM(COMMAND_VM_NUMBERS_RECALLED);
     command.vm.allow_number = command.vm.reboot_number = UINT64_MAX;
     assert_verdict(command, "wrong-state");
-    command.vm.allow_number = command.vm.reboot_number = 5;
+    command.vm.allow_number = command.vm.reboot_number = FIXTURE_NUMBER_FLOOR + 5;
     assert_done(command);
     assert_verdict(command, "wrong-state");
-    assert_int_equal(vm()->guest.reboot_number, 6);
-    assert_int_equal(vm()->guest.allow_number, 5);
+    assert_int_equal(vm()->guest.reboot_number, FIXTURE_NUMBER_FLOOR + 6);
+    assert_int_equal(vm()->guest.allow_number, FIXTURE_NUMBER_FLOOR + 5);
     assert_true(vm()->recall.is_firewall_partial);
 }
 
@@ -121,4 +121,105 @@ TEST(owner_lists_skip_the_numbers_of_a_suspected_rollback)
     assert_int_equal(owner_number_floor(fixture.registry, &vm()->disk), 0);
     suspect_rollback();
     assert_true(owner_number_floor(fixture.registry, &vm()->disk) >= 100);
+}
+
+/* --- numbers after a rollback that nobody has noticed --- */
+
+enum { FORGOTTEN_COUNT = 3 };
+
+/* Makes the request at this date, and returns the number that the VM's node gets with it. */
+typedef uint64_t numbered_request(uint64_t date_s);
+
+static void apply_at(struct command command, uint64_t date_s)
+{
+    command.time_s = date_s;
+    assert_done(command);
+}
+
+static uint64_t firewall_change(uint64_t date_s)
+{
+    struct command command = OF_VM(COMMAND_VM_ALLOWED);
+
+    command.vm.allow = (struct firewall_text){"none"};
+    apply_at(command, date_s);
+    return vm()->guest.allow_number;
+}
+
+static uint64_t reboot_request(uint64_t date_s)
+{
+    apply_at(OF_VM(COMMAND_VM_REBOOT_REQUESTED), date_s);
+    return vm()->guest.reboot_number;
+}
+
+/* Makes the request a few times, rolls the state back, and returns the last number. */
+static uint64_t forget(numbered_request *request, uint64_t date_s)
+{
+    OWN(bytes) struct bytes saved = {0};
+    uint64_t number = 0;
+
+    assert_ok(registry_snapshot(fixture.registry, &saved));
+    for (unsigned i = 0; i < FORGOTTEN_COUNT; i++) {
+        number = request(date_s);
+    }
+    registry_free(fixture.registry);
+    assert_ok(registry_restore(bytes_view(&saved), &fixture.registry));
+    return number;
+}
+
+static void assert_not_reused(numbered_request *request)
+{
+    uint64_t date_s = registry_time_s(fixture.registry);
+
+    /* The second round shows that an earlier suspicion does not end the protection. */
+    for (unsigned round = 0; round < 2; round++) {
+        const uint64_t forgotten = forget(request, date_s += 10);
+
+        assert_true(request(++date_s) > forgotten);
+        suspect_rollback();
+    }
+}
+
+TEST(a_firewall_does_not_get_the_number_of_a_forgotten_one)
+{
+    run_on(SHARING);
+    assert_not_reused(firewall_change);
+}
+
+TEST(a_reboot_does_not_get_the_number_of_a_forgotten_one)
+{
+    run_on(SHARING);
+    assert_not_reused(reboot_request);
+}
+
+TEST(a_suspicion_skips_the_forgotten_numbers_although_the_date_stands_still)
+{
+    const uint64_t date_s = registry_time_s(fixture.registry);
+    uint64_t forgotten;
+
+    run_on(SHARING);
+    forgotten = forget(firewall_change, date_s);
+    suspect_rollback();
+    assert_true(firewall_change(date_s) > forgotten);
+}
+
+TEST(the_operator_of_closed_members_cannot_use_up_numbers_by_setting_the_date)
+{
+    const uint64_t date_s = registry_time_s(fixture.registry);
+    /* The core only reads which perimeter a statement names, so this one will do. */
+    OWN(bytes) struct bytes statement = fixture_strict_document(fixture.manifest.epoch, false);
+    struct command closing = fixture_command(&fixture, COMMAND_ENDORSEMENT_APPLIED);
+    uint64_t forgotten;
+
+    closing.manifest_applied.closed_members = bytes_view(&statement);
+    fixture_must(&fixture, closing);
+    run_on(SHARING);
+    forgotten = forget(firewall_change, date_s + 86400);
+    suspect_rollback();
+    assert_true(firewall_change(date_s) > forgotten);
+}
+
+TEST(no_date_pushes_a_number_beyond_the_middle_of_its_era)
+{
+    run_on(SHARING);
+    assert_true(firewall_change(ERA_SPAN / 100) < ERA_SPAN / 2);
 }

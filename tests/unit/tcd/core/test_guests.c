@@ -72,11 +72,11 @@ static struct command resize(unsigned vm, uint32_t vcpu_count, uint64_t memory_m
     return command;
 }
 
-static struct command rebooted(unsigned node, uint64_t number)
+static struct command rebooted(unsigned node, uint64_t count)
 {
     struct command command = fixture_vm_command_at(&fixture, COMMAND_VM_REBOOTED, GUEST, node);
 
-    command.vm.reboot_number = number;
+    command.vm.reboot_number = FIXTURE_NUMBER_FLOOR + count;
     return command;
 }
 
@@ -194,7 +194,7 @@ TEST(the_firewall_changes_in_every_state_but_deleted)
     assert_verdict(allow(GUEST, "none"), "none");
     fixture_restore(&fixture);
     assert_string_equal(guest()->allow, "none");
-    assert_int_equal(guest()->allow_number, 2);
+    assert_int_equal(guest()->allow_number, FIXTURE_NUMBER_FLOOR + 2);
     fixture_must(&fixture, OF_GUEST(COMMAND_VM_DELETED));
     assert_verdict(allow(GUEST, "all"), refusal_name(REFUSAL_TOMBSTONE));
 }
@@ -206,7 +206,7 @@ TEST(after_a_recovery_no_number_is_one_that_a_node_has_heard)
     assert_false(guest()->reboot_requested);
     assert_int_equal(guest()->allow_number, 0);
     assert_verdict(allow(GUEST, "none"), "none");
-    assert_int_equal(guest()->allow_number, era_floor(1) + 1);
+    assert_int_equal(guest()->allow_number, era_floor(1) + FIXTURE_NUMBER_FLOOR + 1);
     assert_int_equal(fixture_vm(&fixture, PLAIN)->guest.allow_number, 0);
 }
 

@@ -637,7 +637,7 @@ static struct command make(struct fixture *fixture, enum command_kind kind)
         fixture_bring_up(fixture, 1);
         must(fixture, fixture_vm_command(fixture, COMMAND_VM_REBOOT_REQUESTED, 1));
         command = fixture_vm_command(fixture, kind, 1);
-        command.vm.reboot_number = 1;
+        command.vm.reboot_number = FIXTURE_NUMBER_FLOOR + 1;
         command.vm.cpu = view_string("AuthenticAMD,aes");
         strcpy(command.vm.allow.text, "none");
         break;

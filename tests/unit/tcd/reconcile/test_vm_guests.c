@@ -103,6 +103,7 @@ static void ask(enum command_kind kind, uint64_t grace_ms, const char *allow)
 
     command.actor =
         kind == COMMAND_RESTART_AUTHORIZED ? fixture_key_id(FIXTURE_ALICE) : command.actor;
+    command.time_s = 0; /* Without a date, the numbers count from 1. */
     command.vm.grace_ms = grace_ms;
     strcpy(command.vm.allow.text, allow);
     fixture_must(&world.core, command);
