@@ -142,7 +142,7 @@ static void attempt_begin(const struct registry *registry, struct disk *disk,
 {
     const bool is_first = wanted->number == 0;
 
-    disk->snapshots.last_number = state_request_number_after(registry, disk->snapshots.last_number);
+    disk->snapshots.last_number = state_dated_number_after(registry, disk->snapshots.last_number);
     wanted->number = disk->snapshots.last_number;
     wanted->taker = taker;
     wanted->state = disk->state;

@@ -99,6 +99,11 @@ static const struct vm *scheduled_vm(unsigned number)
     return vm && vm->state == VM_RUNNING && vm->backups.plan.interval_s != 0 ? vm : NULL;
 }
 
+bool dates_were_set(void)
+{
+    return dates.was_set;
+}
+
 bool dates_need_check(void)
 {
     bool has_schedule = false;

@@ -10,7 +10,8 @@
  *   recovery this no longer holds, and the next start has to find out.
  *
  * What docs/operate/storage.md lists as the effects of a rollback is not counted: forgotten
- * snapshots are lost, or pass for later ones, and so is a copy that a start has passed over.
+ * snapshots are lost, and so is a copy that a start has passed over. They can pass for later ones
+ * only if the date has been wrong.
  */
 #include "lib/base/message.h"
 #include "lib/protocol/disk/backup_layout.h"
@@ -59,7 +60,7 @@ static struct oracle {
         uint64_t repeated_snapshot; /* It was being taken in the state that has come back. */
         uint64_t backup_begun_ms;
     } disks[DISK_COUNT];
-    bool has_lost_history, may_reuse_numbers, was_full[DRIVE_COUNT];
+    bool has_lost_history, was_full[DRIVE_COUNT];
 } oracle;
 
 static struct version versions[VERSION_COUNT_MAX];
@@ -298,7 +299,6 @@ void oracle_history_lost(enum history_loss loss)
 {
     trace("the state goes back, by %s", loss == LOSS_RECOVERY ? "a recovery" : "a rollback");
     oracle.has_lost_history = true;
-    oracle.may_reuse_numbers |= loss == LOSS_UNNOTICED_ROLLBACK;
     for (unsigned i = 0; i < DISK_COUNT; i++) {
         const struct vm_snapshot *wanted =
             recorded_disk(i) ? snapshot_wanted(recorded_disk(i)) : NULL;
@@ -365,8 +365,8 @@ static void snapshot_check(const struct disk *disk, uint64_t number)
         violation("snapshot %" PRIu64 " of disk %u is ready without its files", number, index);
     } else if (!oracle.disks[index].is_doubted && stamp_judge(stamp, claimed) != REFUSAL_NONE) {
         violation("snapshot %" PRIu64 " of disk %u is ready, but would not open", number, index);
-    } else if (!oracle.may_reuse_numbers && vm_has_ended(disk->vm) &&
-               number != oracle.disks[index].repeated_snapshot &&
+    } else if (!(oracle.disks[index].is_rolled_back && dates_were_set()) &&
+               vm_has_ended(disk->vm) && number != oracle.disks[index].repeated_snapshot &&
                drive_read(home_of(disk), index, 0, &own) && own.version != stamp.version) {
         violation("snapshot %" PRIu64 " is not a copy of disk %u", number, index);
     }

@@ -76,6 +76,7 @@ void dates_begin(void);
 void dates_strike(void);
 void dates_committed(const struct command *command);
 void dates_history_lost(void);
+bool dates_were_set(void);
 /* Whether the date was set, and a VM that runs has a schedule. */
 bool dates_need_check(void);
 /* Each such VM has had a backup since then, or its problem is reported. */

@@ -131,7 +131,7 @@ move_meets() {
     eventually 120 n1 -- log_has web written
     disk .disk_id >disk.id
     customer vm stop web --force --wait
-    customer vm snapshot create web monday --disk data
+    customer vm snapshot create web monday --disk data -o json | jq -e .number >monday.number
     customer vm delete web --yes
     run -0 perimeter_ctl node drain n1
     [[ $output == *"detached disks stay on n1 (1)"* ]]
@@ -139,7 +139,7 @@ move_meets() {
     apply web n2
     has_left n1
     grep -q forgotten "$(files n2 set-aside)/0.data"
-    [ -s "$(files n2)/1.tree" ]
+    [ -s "$(files n2)/$(cat monday.number).tree" ]
     reads web
 }
 
@@ -217,14 +217,14 @@ move_meets() {
     restores tc1
     nodes_serve
     for file in data leaves tree log; do
-        cp -p "$(files n2)/1.$file" "$(files n2)/900.$file"
+        cp -p "$(files n2)/$(cat monday.number).$file" "$(files n2)/900.$file"
     done
     eventually 120 tc1 -- customer vm start db --wait
     customer vm disk attach db data --wait
     has_left n2
     [ "$(find n2/state/disks/set-aside -name '*.tree')" = "$(files n2 set-aside)/0.tree" ]
     customer vm snapshot delete db monday --disk data --yes
-    eventually 30 n1 tc1 -- test ! -e "$(files n1)/1.tree"
+    eventually 30 n1 tc1 -- test ! -e "$(files n1)/$(cat monday.number).tree"
 
     plant "$(files n2)"
     eventually 60 tc1 -- customer vm migrate db --wait

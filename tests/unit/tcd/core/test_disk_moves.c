@@ -301,7 +301,7 @@ TEST(the_spare_is_still_offered_after_a_restore_and_its_folder_is_tidied_when_it
     fence(DESTINATION);
     assert_done(ABOUT(SNAPSHOT_RESTORED, "a"));
     assert_verdict_as(FIXTURE_ALICE, acceptance(vm()->disk.found), "none");
-    assert_int_equal(disk_order_of(&vm()->disk).restore, 1);
+    assert_int_equal(disk_order_of(&vm()->disk).restore, FIXTURE_NUMBER_FLOOR + 1);
     assert_pending("tidy@2");
 }
 

@@ -243,7 +243,7 @@ TEST(no_stop_or_start_waits_for_it_and_each_begins_it_anew_under_another_number)
     assert_pending("tidy@2 snapshot@2");
     assert_string_equal(start_on(ALONE), "none");
     fixture_bring_up(&fixture, VM);
-    assert_int_equal(named("a")->number, 3);
+    assert_int_equal(named("a")->number, FIXTURE_NUMBER_FLOOR + 3);
     assert_done(taken(ALONE, closed_at(WRITTEN)));
 }
 
@@ -255,7 +255,7 @@ TEST(an_accepted_disk_begins_it_anew)
     assert_done(refused(closed_at(3)));
     assert_done(ABOUT(SNAPSHOT_REQUESTED, "a"));
     assert_verdict_as(FIXTURE_ALICE, acceptance(closed_at(3)), "none");
-    assert_int_equal(named("a")->number, 2);
+    assert_int_equal(named("a")->number, FIXTURE_NUMBER_FLOOR + 2);
 }
 
 TEST(no_two_nodes_take_it_under_one_number)
@@ -270,7 +270,7 @@ TEST(no_two_nodes_take_it_under_one_number)
     assert_verdict(SAID_BY(ALSO_SHARING, SNAPSHOT_TAKEN), "registration");
     assert_verdict(SAID_BY(ELSEWHERE, SNAPSHOT_ASSIGNED), "registration");
     assert_done(SAID_BY(ALSO_SHARING, SNAPSHOT_ASSIGNED));
-    assert_int_equal(named("a")->number, 2);
+    assert_int_equal(named("a")->number, FIXTURE_NUMBER_FLOOR + 2);
     fixture_register(&fixture, SHARING);
     assert_verdict(SAID_BY(SHARING, SNAPSHOT_TAKEN), "registration");
     assert_verdict(SAID_BY(SHARING, SNAPSHOT_FAILED), "registration");
@@ -471,7 +471,7 @@ TEST(a_recovery_fails_the_wanted_one_and_gives_no_number_again)
     assert_verdict(ABOUT(SNAPSHOT_REQUESTED, "b"), "wrong-state");
     assert_done(OF_VM(COMMAND_VM_LOCATED));
     assert_done(ABOUT(SNAPSHOT_REQUESTED, "b"));
-    assert_int_equal(named("b")->number, era_floor(1) + 1);
+    assert_int_equal(named("b")->number, era_floor(1) + FIXTURE_NUMBER_FLOOR + 1);
     assert_pending("tidy@2 snapshot@2");
 }
 

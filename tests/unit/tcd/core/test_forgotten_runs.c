@@ -1,5 +1,6 @@
 /* The state's own checks when it catches up with a node after a rollback. */
 #include "lib/perimeter/era.h"
+#include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/tenant/owner_lists.h"
 #include "tcd/core/vm/forgotten_runs.h"
 #include "tests/support/cluster/leader_fixture.h"
@@ -222,4 +223,21 @@ TEST(no_date_pushes_a_number_beyond_the_middle_of_its_era)
 {
     run_on(SHARING);
     assert_true(firewall_change(ERA_SPAN / 100) < ERA_SPAN / 2);
+}
+
+static uint64_t snapshot_attempt(uint64_t date_s)
+{
+    uint64_t number;
+
+    apply_at(fixture_snapshot_command(&fixture, COMMAND_SNAPSHOT_REQUESTED, VM, 0, "a"), date_s);
+    number = snapshot_wanted(&vm()->disk)->number;
+    apply_at(fixture_snapshot_command(&fixture, COMMAND_SNAPSHOT_DELETED, VM, 0, "a"), date_s);
+    return number;
+}
+
+TEST(a_snapshot_does_not_get_the_number_of_a_forgotten_one)
+{
+    run_on(SHARING);
+    stop_cleanly();
+    assert_not_reused(snapshot_attempt);
 }

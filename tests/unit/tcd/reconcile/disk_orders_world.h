@@ -211,7 +211,10 @@ static inline void bring_up(void)
 
 static inline const char *told_when_owner(enum command_kind kind, const char *name)
 {
-    fixture_must(&world.core, fixture_snapshot_command(&world.core, kind, VM, 0, name));
+    struct command command = fixture_snapshot_command(&world.core, kind, VM, 0, name);
+
+    command.time_s = 0; /* Without a date, the numbers count from 1. */
+    fixture_must(&world.core, command);
     world.told[0] = '\0';
     reconciler_visit(world.leader.reconciler, &vm()->id);
     return world.told;

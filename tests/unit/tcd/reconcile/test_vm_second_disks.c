@@ -19,6 +19,7 @@ static void do_to_data(enum command_kind kind)
 {
     struct command command = fixture_disk_command(&world.core, kind, VM, 0, DATA);
 
+    command.time_s = 0; /* Without a date, the numbers count from 1. */
     command.vm.snapshot = (struct core_name){"a"};
     fixture_must(&world.core, command);
 }
