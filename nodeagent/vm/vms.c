@@ -455,6 +455,18 @@ void vms_registered(struct vms *vms)
     }
 }
 
+/* A coordinator that was rolled back may believe that the VM still runs here, at a generation that
+ * this node now ignores. So it has to hear of every end, also of those that nobody asked about. */
+static void end_repeat(struct vms *vms, const struct vm_record *record)
+{
+    if (record->outcome != RECORD_NO_OUTCOME) {
+        vms_report(vms, &record->vm, record->generation, record->outcome, record->detail);
+    }
+    if (record->outcome == RECORD_NO_OUTCOME || record->outcome == RECORD_NOT_MOVED) {
+        vms_report(vms, &record->vm, record->generation, RECORD_DESTROYED, record->detail);
+    }
+}
+
 /* A new connection: what was said on the one before may have been lost. */
 static void tell_all(struct vms *vms)
 {
@@ -465,10 +477,8 @@ static void tell_all(struct vms *vms)
         vms_send_inventory(vms);
     }
     while ((entry = table_next(&vms->table, &cursor))) {
-        const struct vm_record *record = &entry->record;
-
-        if (record->state == RECORD_OVER && record->outcome != RECORD_NO_OUTCOME) {
-            vms_report(vms, &record->vm, record->generation, record->outcome, record->detail);
+        if (entry->record.state == RECORD_OVER) {
+            end_repeat(vms, &entry->record);
         } else {
             vms_tell_opened(entry);
             vms_tell_running(entry);

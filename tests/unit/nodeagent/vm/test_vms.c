@@ -6,6 +6,7 @@
 #include "nodeagent/launcher/agent_config.h"
 #include "nodeagent/launcher/channel.h"
 #include "nodeagent/launcher/message.h"
+#include "nodeagent/vm/vms_internal.h"
 #include "tests/support/base/test.h"
 
 #include <fcntl.h>
@@ -15,10 +16,13 @@
 
 struct world {
     uv_loop_t loop;
+    char folder[32];
     int launcher;
     struct vms *vms;
     unsigned reports;
     struct digest first_reported;
+    Tccp__VmEvent last_event;
+    uint64_t last_generation;
 };
 
 static enum status identity(void *argument, struct registrant_identity *ret_identity)
@@ -39,6 +43,8 @@ static enum status take(void *argument, Tccp__NodeMessageKind kind, struct view 
         if (world->reports++ == 0) {
             assert_ok(digest_of_view(protobuf_view(report->vm), &world->first_reported));
         }
+        world->last_event = report->event;
+        world->last_generation = report->generation;
         tccp__vm_report__free_unpacked(report, NULL);
     }
     return STATUS_OK;
@@ -61,26 +67,43 @@ static struct digest vm_id(unsigned number)
     return (struct digest){{(uint8_t)(number >> 8), (uint8_t)number, 1}};
 }
 
-TEST(the_last_ends_are_told_on_every_connection_and_older_ones_once)
+static void world_open(struct world *world)
 {
-    char folder[] = "/tmp/tccp-vms-XXXXXX", error[256];
-    const unsigned count = VMS_ENDED_MAX + 3;
-    const struct digest first = vm_id(0), fourth = vm_id(3);
-    struct world world = {0};
+    char error[256];
     int ends[2];
 
-    assert_non_null(mkdtemp(folder));
-    assert_int_equal(uv_loop_init(&world.loop), 0);
+    *world = (struct world){.folder = "/tmp/tccp-vms-XXXXXX"};
+    assert_non_null(mkdtemp(world->folder));
+    assert_int_equal(uv_loop_init(&world->loop), 0);
     assert_ok(channel_pair(ends));
-    world.launcher = ends[0];
-    assert_ok(vms_open(&(struct vms_config){.loop = &world.loop,
-                                            .port_fd = -1,
-                                            .launcher_fd = ends[1],
-                                            .folder = folder,
-                                            .images = {.folder = folder, .download.networks = ""},
-                                            .callbacks = {identity, take, NULL},
-                                            .argument = &world},
-                       &world.vms, error));
+    world->launcher = ends[0];
+    assert_ok(
+        vms_open(&(struct vms_config){.loop = &world->loop,
+                                      .port_fd = -1,
+                                      .launcher_fd = ends[1],
+                                      .folder = world->folder,
+                                      .images = {.folder = world->folder, .download.networks = ""},
+                                      .callbacks = {identity, take, NULL},
+                                      .argument = world},
+                 &world->vms, error));
+}
+
+static void world_close(struct world *world)
+{
+    vms_close(world->vms);
+    (void)uv_run(&world->loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&world->loop), 0);
+    (void)close(world->launcher);
+    assert_int_equal(rmdir(world->folder), 0);
+}
+
+TEST(the_last_ends_are_told_on_every_connection_and_older_ones_once)
+{
+    const unsigned count = VMS_ENDED_MAX + 3;
+    const struct digest first = vm_id(0), fourth = vm_id(3);
+    struct world world;
+
+    world_open(&world);
     for (unsigned i = 0; i < count; i++) {
         struct launcher_notice notice = {.kind = LAUNCHER_INVENTORY,
                                          .vm = vm_id(i),
@@ -103,12 +126,27 @@ TEST(the_last_ends_are_told_on_every_connection_and_older_ones_once)
     vms_renewed(world.vms, 2, true);
     assert_int_equal(world.reports, VMS_ENDED_MAX);
     assert_true(digest_equal(&world.first_reported, &fourth));
+    world_close(&world);
+}
 
-    vms_close(world.vms);
-    (void)uv_run(&world.loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&world.loop), 0);
-    (void)close(world.launcher);
-    assert_int_equal(rmdir(folder), 0);
+/* The VM has left this node, and a migration that was to bring it back has been called off or has
+ * failed. A rollback may have forgotten both migrations. */
+TEST(a_copy_that_never_ran_is_reported_as_gone_on_a_new_connection)
+{
+    static const enum record_outcome outcomes[] = {RECORD_NO_OUTCOME, RECORD_NOT_MOVED};
+    const struct digest id = vm_id(0);
+
+    for (size_t i = 0; i < ARRAY_SIZE(outcomes); i++) {
+        const struct vm_record record = record_new(&id, 7, 1);
+        struct world world;
+
+        world_open(&world);
+        entry_end(entry_new(world.vms, &record), outcomes[i], "the migration is over");
+        vms_renewed(world.vms, 1, true);
+        assert_int_equal(world.last_event, TCCP__VM_EVENT__VM_EVENT_DESTROYED);
+        assert_int_equal(world.last_generation, record.generation);
+        world_close(&world);
+    }
 }
 
 TEST(vms_get_what_the_host_can_spare)
