@@ -477,6 +477,17 @@ static void opening_note(const struct vm *vm)
     }
 }
 
+/* A backup is named after the date. If that was wrong, a new one can replace a forgotten one. */
+static void namesakes_give_up(const struct vm *vm)
+{
+    for (struct made_backup *at = backups; at < backups + oracle.backup_count; at++) {
+        if (dates_were_set() && !at->is_listed && at->vm == disk_number(&vm->id) &&
+            at->time_s == vm->backups.attempt.time_s) {
+            at->is_needed = false;
+        }
+    }
+}
+
 static void job_check(const struct command *command, const struct disk *disk)
 {
     const enum command_kind kind = command->kind;
@@ -499,6 +510,7 @@ static void job_check(const struct command *command, const struct disk *disk)
         tally(TALLY_COLLECTION);
     } else if (kind == COMMAND_VM_BACKUP_BEGUN) {
         oracle.disks[disk_number(&disk->id)].backup_begun_ms = now_ms();
+        namesakes_give_up(disk->vm);
     } else if (kind == COMMAND_VM_BACKUP_FAILED && command->backup.damaged_s != 0) {
         tally(TALLY_DAMAGED_CHAIN);
     } else if (kind == COMMAND_VM_BACKUP_MADE) {
