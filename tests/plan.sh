@@ -15,7 +15,7 @@ first_tests=(closed_node tpm clock test_replica quickstart host_profile faults m
 # These can do nothing without earlier releases, which are built from the git history.
 upgrade_tests=(upgrade test_upgrade_older audit_upgrade custody_upgrade cluster_backup_vms rotation rolling_upgrade
     closed_upgrade closed_site_upgrade closed_member_upgrade ssh_keys_upgrade teams_upgrade history_upgrade
-    share_upgrade ec2_upgrade)
+    share_upgrade ec2_upgrade whole_upgrade whole_upgrade_closed)
 
 # The parts of ./check --all. Split one that takes more than 45 minutes on two idle cores. The kinds are:
 #
@@ -73,3 +73,4 @@ part alone "Closed hosts: more reboots" TCCP_REBOOTS=20 TCCP_UPDATES=0 closed_re
 part alone "The demo with the image of the README" quickstart
 part alone "Closed hosts: a site of 0.4 becomes strict" closed_site_upgrade
 part alone "Closed hosts: a perimeter of five with slow TPMs" TCCP_TPM_DELAY_MS=300 closed_perimeter
+part plain "Upgrades of 0.4 with all features at once" whole_upgrade whole_upgrade_closed

@@ -201,6 +201,7 @@ LONG_TESTS += %D%/disks/discard.bats
 TESTS += %D%/suspend/suspend.bats
 # The programs of the last release beside these.
 TESTS += %D%/operations/upgrade.bats %D%/closed_hosts/closed_member_upgrade.bats
+LONG_TESTS += %D%/operations/whole_upgrade.bats %D%/closed_hosts/whole_upgrade_closed.bats
 # Reports on real guests whose kernels are changed, and the responses.
 TESTS += %D%/health/health.bats
 # Processes that die, freeze and wake up at the worst moment.

@@ -36,6 +36,11 @@ backups_perimeter_make()
     for name in $(perimeter_names node); do
         eventually 30 "$name" tc1 -- perimeter_node_serves "$name" || return
     done
+    listener_user_data_make
+}
+
+listener_user_data_make()
+{
     cat >user-data <<'END'
 #!/bin/sh
 # tccp.quiet
@@ -101,13 +106,14 @@ data_digest()
 }
 
 # restored_digest NAME [ARGUMENT...]: the same of a backup. It also leaves the boot disk's greeting in a file.
+# Set $data_disk if the disk is not named "data".
 restored_digest()
 {
     rm -rf restored plain
     customer vm backup restore "$@" --out restored -q >/dev/null
     customer image unseal restored --out plain --format raw -q >/dev/null
     /usr/sbin/debugfs -R 'cat greeting' plain/boot.raw >greeting 2>/dev/null
-    head -c 25165824 plain/data-data.raw | md5sum | cut -d' ' -f1
+    head -c 25165824 "plain/data-${data_disk:-data}.raw" | md5sum | cut -d' ' -f1
 }
 
 # schedule NAME FILTER
