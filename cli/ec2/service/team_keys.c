@@ -73,6 +73,7 @@ enum exit_code ec2_key_id_read(const struct ec2_site *site, const char *word, st
     for (size_t i = 0; i <= keys.count; i++) {
         *ret_id = i < keys.count ? public_key_id(keys.files[i].key) : site->key_id;
         if (strcasecmp(word, hex_short(digest_view(ret_id)).text) == 0) {
+            /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer does not see OWN free it. */
             return EXIT_DONE;
         }
     }
