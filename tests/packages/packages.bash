@@ -29,12 +29,13 @@ pkg_config_hide()
 
 # --- A member tc1 and a node n1 in a lab, set up by hand ---
 
+# hosts_begin [FURTHER-HOST...]
 hosts_begin()
 {
     [ "$(id -u)" = 0 ] || skip "only root can run containers"
     TCCP_LAB=$(mktemp -d /var/tmp/tccp-test-XXXXXX)
     export TCCP_LAB
-    "$TOP_SRCDIR/lab/lab" up tc1 n1
+    "$TOP_SRCDIR/lab/lab" up tc1 n1 "$@"
     packages_build "$TCCP_LAB/shared/packages"
     cp "$TCCP_LAB/tpm-ca.pem" "$TCCP_LAB/shared"
     : >"$TCCP_LAB/shared/environment"

@@ -1,8 +1,10 @@
 #!/usr/bin/env bats
-# What users get: a release, and a build from a git URL. Each runs a VM on hosts that never see its sources.
+# What users get: a release, and a build from a git URL. Each takes a customer from `join` to `vm ssh`, on
+# hosts that never see its sources.
 # The tests build on each other: the first one makes the release.
 
 load packages
+load customer
 
 # clone DIRECTORY: a checkout of this tree as it stands, with its uncommitted changes.
 clone() {
@@ -30,16 +32,12 @@ teardown() {
     hosts_finish
 }
 
-guest_counts() {
-    carol vm log web | grep -a 'count [0-9]'
-}
-
-installation_runs_a_vm() {
+installation_serves_a_customer() {
     on n1 'tccpctl --version' | grep "$commit\$"
     hosts_configure
-    hosts_add_customer
-    carol vm launch image --name web --location file:///srv/tccp/image --wait --timeout 3m
-    wait_until 120 guest_counts
+    hosts_add_store
+    hosts_add_network
+    customer_joins_launches_and_logs_in
 }
 
 @test "one command makes the tarball, the packages and the images' digests, also without cmocka" {
@@ -79,15 +77,16 @@ installation_runs_a_vm() {
     [ ! -e other ]
 }
 
-@test "the release's packages run a VM" {
+@test "the release's packages take a customer from join to vm ssh" {
     rm -rf checkout
-    TCCP_PACKAGES=$PWD/release/packages hosts_begin
+    TCCP_PACKAGES=$PWD/release/packages hosts_begin laptop
     on tc1 'apt-get install -y ./packages/tccp-{coordinator,cli}_*.deb'
     on n1 'apt-get install -y ./packages/tccp-{nodeagent,cli}_*.deb'
-    installation_runs_a_vm
+    on laptop 'apt-get install -y ./packages/tccp-cli_*.deb'
+    installation_serves_a_customer
 }
 
-@test "a build from a git URL runs a VM" {
+@test "a build from a git URL takes a customer from join to vm ssh" {
     local host
 
     clone source
@@ -95,10 +94,10 @@ installation_runs_a_vm() {
         make -j"$(nproc)" && make install DESTDIR="$BATS_FILE_TMPDIR/installed") >log 2>&1 || { tail -n 30 log; false; }
     rm -rf source
     mkdir no-packages
-    TCCP_PACKAGES=$PWD/no-packages hosts_begin
+    TCCP_PACKAGES=$PWD/no-packages hosts_begin laptop
     cp -r installed "$TCCP_LAB/shared"
-    for host in tc1 n1; do
+    for host in tc1 n1 laptop; do
         on $host 'tar -c -C installed usr | tar -x -C /; systemd-sysusers'
     done
-    installation_runs_a_vm
+    installation_serves_a_customer
 }
