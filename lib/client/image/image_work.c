@@ -15,10 +15,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FOLDER_MODE = 0755 };
+enum { FOLDER_MODE = 0755, WORK_MODE = 0700 };
 
 enum exit_code image_fail_cancelled(const struct client_context *client)
 {
@@ -43,11 +44,63 @@ void image_work_free(struct image_work *work)
 {
     if (work->folder[0]) {
         image_work_discard(work->folder);
+        fd_close(&work->lock_fd);
     }
     if (work->folder[0] && work->has_key_elsewhere) {
         (void)unlink(work->key_path);
     }
     secret_free(&work->key);
+}
+
+/* Returns the directory's descriptor, or -1 if it is in use, or cannot be locked on this storage.
+ */
+static int directory_lock(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        fd_close(&fd);
+    }
+    return fd;
+}
+
+/* Whether `entry` is NAME.PID.new. */
+static bool is_work_on(const char *entry, const char *name)
+{
+    const size_t length = strlen(name);
+    size_t digit_count;
+
+    if (strncmp(entry, name, length) != 0 || entry[length] != '.') {
+        return false;
+    }
+    digit_count = strspn(entry + length + 1, "0123456789");
+    return digit_count > 0 && strcmp(entry + length + 1 + digit_count, ".new") == 0;
+}
+
+/* What a killed command has left can be as large as a disk, and can hold plaintext. */
+static void leftovers_discard(const struct client_context *client, const char *parent,
+                              const char *name)
+{
+    DIR *directory = opendir(parent);
+
+    for (const struct dirent *entry; directory && (entry = readdir(directory));) {
+        char path[IMAGE_PATH_SIZE];
+        OWN(fd) int fd = -1;
+        struct stat info;
+
+        if (is_work_on(entry->d_name, name) &&
+            snprintf(path, sizeof path, "%s/%s", parent, entry->d_name) < (int)sizeof path) {
+            fd = directory_lock(path);
+        }
+        if (fd >= 0 && fstat(fd, &info) == 0 && info.st_uid == geteuid() &&
+            (info.st_mode & ACCESSPERMS) == WORK_MODE) {
+            client_note(client, "deleting %s, which a killed command has left behind", path);
+            image_work_discard(path);
+        }
+    }
+    if (directory) {
+        (void)closedir(directory);
+    }
 }
 
 static enum exit_code folder_begin(const struct client_context *client, const char *what,
@@ -82,12 +135,14 @@ static enum exit_code folder_begin(const struct client_context *client, const ch
         work->folder[0] = '\0';
         return client_fail_usage(client, "the path %s is too long", out);
     }
-    if (mkdir(work->folder, 0700) != 0) {
+    leftovers_discard(client, parent, beside);
+    if (mkdir(work->folder, WORK_MODE) != 0) {
         enum exit_code exit_code = client_fail_errno(client, "make", work->out);
 
         work->folder[0] = '\0';
         return exit_code;
     }
+    work->lock_fd = directory_lock(work->folder);
     return EXIT_DONE;
 }
 
@@ -233,6 +288,7 @@ enum exit_code image_work_publish(const struct client_context *client, struct im
                            strerror(errno));
     }
     work->folder[0] = '\0';
+    fd_close(&work->lock_fd);
     name_sync(work->out);
     return EXIT_DONE;
 }

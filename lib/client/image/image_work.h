@@ -2,6 +2,8 @@
  * An image that is being written (image_folder.h). Invariants:
  * - Its directory gets its final name only when it is complete.
  * - Work that fails or is cancelled leaves no file behind, and no key.
+ * - Work that is killed leaves its directory, which the next work with that name removes. A lock
+ *   keeps the directory of running work from that.
  */
 #ifndef TCCP_CLIENT_IMAGE_WORK_H
 #define TCCP_CLIENT_IMAGE_WORK_H
@@ -15,6 +17,7 @@ enum { IMAGE_BLOB_MODE = 0644 };
 struct image_work {
     const char *key_file;                               /* NULL: vm.key in the directory */
     char out[IMAGE_PATH_SIZE], folder[IMAGE_PATH_SIZE]; /* absolute; folder "": not made yet */
+    int lock_fd;                                        /* on that directory, once it is made */
     char disk_path[IMAGE_PATH_SIZE];                    /* where its maker writes the sealed disk */
     char key_path[IMAGE_PATH_SIZE];                     /* where the key is to be */
     bool has_key_elsewhere;                             /* that was written, outside the folder */
