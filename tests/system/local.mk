@@ -159,6 +159,7 @@ TESTS += %D%/client/cli_online.bats
 TESTS += %D%/images/cli_image.bats %D%/images/cli_image_formats.bats %D%/images/cli_image_profile.bats
 TESTS += %D%/vms/cli_vm.bats %D%/images/image_sources.bats
 TESTS += %D%/images/image_store.bats
+LONG_TESTS += %D%/images/image_store_recovery.bats
 LONG_TESTS += %D%/images/image_store_faults.bats %D%/images/image_store_s3.bats %D%/images/image_store_s3_private.bats
 
 check_PROGRAMS += tests/support/tools/seed_relay

@@ -1,4 +1,5 @@
-# What the tests of image stores share: a perimeter with one member and one node, and customers' laptops.
+# What the tests of image stores share: a perimeter with one node, and customers' laptops. It has one member, unless
+# $store_member_count is set.
 # shellcheck shell=bash disable=SC2154,SC2034  # perimeter, run and programs are support.bash's
 
 # shellcheck source=tests/system/support.bash
@@ -10,7 +11,7 @@ unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 # store_perimeter_make FIRST-UID [NODES]: the caller then names the store in tc1/tcd.conf.
 store_perimeter_make()
 {
-    perimeter_begin && perimeter_make 1 "${2:-1}" || return
+    perimeter_begin && perimeter_make "${store_member_count:-1}" "${2:-1}" || return
     perimeter_vm_uid=$1 perimeter_launcher n1
     cd "$perimeter" || return
     mkdir logins home office
@@ -21,7 +22,9 @@ store_perimeter_start()
 {
     local name
 
-    perimeter_start tc1
+    for name in $(perimeter_names member); do
+        perimeter_start "$name"
+    done
     perimeter_bootstrap && perimeter_enroll || return
     perimeter_start n1
     customer_user_make || return

@@ -289,6 +289,8 @@ dave() {
     client_start vm launch raced --name raced --no-wait
     client_says 'HTTP status 503.*trying again'
     laptop home image remove raced
+    # As in a bucket, which has no directories. Without one, WebDAV fails the upload and so the launch.
+    mkdir "store/objects/$(<key-id)/$(jq -r .image raced.json)"
     store_server_restart
     client_finish
     [ "$(listed raced .complete)" = true ]
@@ -312,21 +314,4 @@ dave() {
     client_says 'waiting for the image store.*503'
     store_server_restart "location / { $private }"
     client_finish
-}
-
-@test "after a recovery, only force removes an image while a node is away" {
-    local key
-
-    seal spare 1M
-    laptop home image push spare
-    process_signal n1 -KILL
-    process_end n1
-    perimeter_local tc1 cluster recover --out first
-    for key in 1 2; do
-        perimeter_tool ete recover first --manifest manifest.signed --key "ete/key-$key.pem" --yes
-    done
-    perimeter_local tc1 cluster recover --order first.order --wait --timeout 60s
-    run -1 laptop home image remove spare
-    [[ $output == *"has not listed its disks since a recovery"*--force* ]]
-    laptop home image remove spare --force
 }
