@@ -153,6 +153,26 @@ struct value *audit_release_value(const struct audit_entry *entry)
     return object;
 }
 
+static enum exit_code releases_show(const struct cli *cli, const struct value *releases,
+                                    const char *title)
+{
+    const struct column columns[] = {
+        {"ENTRY", "index", 0},
+        {"TIME", "time", 0},
+        {title, "kind", 0},
+        {"GENERATION", "generation", 0},
+        {"TO NODE", "pseudonym", 0},
+        {"BY", "actor", COLUMN_WIDE},
+        {NULL, NULL, 0},
+    };
+
+    if (!is_table(cli) || value_count(releases) == 0) {
+        return EXIT_DONE;
+    }
+    (void)putchar('\n');
+    return output_list(cli, releases, columns);
+}
+
 enum exit_code audit_summary_show(const struct cli *cli, const struct audit_verifier *verifier,
                                   struct value *releases, struct value *backup_releases,
                                   struct value *gaps)
@@ -172,16 +192,6 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
         {"ERA", "era", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
-    static const struct column release_columns[] = {
-        {"ENTRY", "index", 0},
-        {"TIME", "time", 0},
-        {"KEY RELEASE", "kind", 0},
-        {"GENERATION", "generation", 0},
-        {"TO NODE", "pseudonym", 0},
-        {"BY", "actor", COLUMN_WIDE},
-        {NULL, NULL, 0},
-    };
-    const struct value *const lists[] = {releases, backup_releases};
     const struct audit_head *head = &verifier->head;
     const bool is_vm = !digest_is_zero(&head->subject.vm);
     OWN(value) struct value *object = value_object();
@@ -203,11 +213,6 @@ enum exit_code audit_summary_show(const struct cli *cli, const struct audit_veri
     value_set(object, "releases", releases);
     value_set(object, "backup_releases", backup_releases);
     CLI_TRY(output_object(cli, object, is_vm ? columns : columns + 2));
-    for (size_t i = 0; is_table(cli) && i < ARRAY_SIZE(lists); i++) {
-        if (value_count(lists[i]) > 0) {
-            (void)putchar('\n');
-            CLI_TRY(output_list(cli, lists[i], release_columns));
-        }
-    }
-    return EXIT_DONE;
+    CLI_TRY(releases_show(cli, releases, "KEY RELEASE"));
+    return releases_show(cli, backup_releases, "BACKUP KEYS");
 }

@@ -182,7 +182,11 @@ static enum exit_code proof_locate(const struct cli *cli, const char *word, char
     if (!image_library_find_launch(&cli->client, &perimeter_id, NULL, word, ret_file)) {
         return report(
             cli, EXIT_NOT_FOUND,
-            phrase_of("name its file %s.proof, or run `tccpctl vm proof get %s`", word, word).text,
+            phrase_of(
+                "name the file %s.proof in its image's directory, or verify the current proof "
+                "online with `tccpctl vm proof get %s`",
+                word, word)
+                .text,
             "the state directory has no proof of %s", word);
     }
     CLI_TRY(launch_record_load(&cli->client, ret_file, &record));

@@ -27,8 +27,8 @@ static void platform_fit_disk(const struct client_context *client,
                     "%s has no boot sector that a BIOS would start: a VM finds nothing to boot "
                     "there; %s",
                     given,
-                    disk->has_efi_partition ? "pass --firmware uefi"
-                                            : "name a kernel with --kernel and --initrd");
+                    disk->has_efi_partition ? "use `image seal` with --firmware uefi"
+                                            : "use `image seal` with --kernel and --initrd");
     } else if (platform->firmware != FIRMWARE_BIOS && !disk->has_efi_partition) {
         client_warn(client, "not-bootable",
                     "%s has no EFI system partition: a VM with UEFI may find nothing to boot "

@@ -80,7 +80,7 @@ enum exit_code client_vm_migrate(struct client_session *session, const struct vm
     struct migration_wait state = {client, scoped_name_of(client, target->word), ret_summary};
     char hint[sizeof state.word + 80];
     const struct vm_wait wait = {
-        .until = "was moved", .hint = hint, .look = look_for_outcome, .argument = &state};
+        .until = "has moved", .hint = hint, .look = look_for_outcome, .argument = &state};
 
     message.node = protobuf_string(node ?: "");
     CLIENT_TRY(vm_target_find(session, target, result));
