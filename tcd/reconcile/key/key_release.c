@@ -303,6 +303,7 @@ static enum status send_order(const struct release *release, const struct ticket
     sent->is_dedicated = ticket->policy.dedicated;
     sent->generation = vm->generation;
     sent->is_acknowledged = false;
+    sent->owes_proof = release->purpose == ORDER_MIGRATE;
     /* What has to come after it: the grant, or the ticket of a migration. */
     throttle_set(keys->context, vm, THROTTLE_MESSAGE, 0);
     throttle_set(keys->context, vm, THROTTLE_DESTINATION, 0);
@@ -596,7 +597,10 @@ void key_release_request_proof(struct key_release *keys, const struct vm *vm)
     schedule_visit(&keys->context->schedule, &vm->id, keys->context->now_ms);
     keys->context->now_ms = keys->context->clock_ms();
     if (vm->state == VM_RUNNING && node && node->registration.id == vm->owner.registration) {
-        key_release_repeat(keys, vm, node, KEY_FOR_OWNER, PROVE_AGAIN_MS);
+        /* A migration's order brings no proof, so there is no answer to wait for. */
+        const bool is_first = TAKE(record_get(keys, &vm->id)->order.owes_proof);
+
+        key_release_repeat(keys, vm, node, KEY_FOR_OWNER, is_first ? 0 : PROVE_AGAIN_MS);
     }
 }
 

@@ -31,6 +31,7 @@ struct sent_order {
     bool needs_closed_hosts; /* by the ticket's own policy */
     bool is_dedicated;       /* likewise */
     bool is_acknowledged;    /* The destination of a migration has it, and is ready. */
+    bool owes_proof;         /* It was for a migration, and no proof has been requested since. */
     bool was_withheld;       /* The last release was given up, because the state had moved. */
     uint64_t attempted_ms;   /* when a release was last proposed, begun or sent */
 };

@@ -24,6 +24,7 @@ struct fixture_release {
     replica_done done;
     void *argument;
     /* What the node was sent. */
+    unsigned recipient;
     enum status send_status;
     struct bytes order;
     unsigned reissue_count; /* of the proposals */
@@ -56,7 +57,8 @@ static enum status on_send(uint64_t registration_id, Tccp__NodeMessageKind kind,
                            struct view payload)
 {
     assert_int_equal(kind, TCCP__NODE_MESSAGE_KIND__LAUNCH_ORDER);
-    assert_int_equal(registration_id, fixture_node(&played->core, 0)->registration.id);
+    assert_int_equal(registration_id,
+                     fixture_node(&played->core, played->recipient)->registration.id);
     if (played->send_status == STATUS_OK) {
         assert_null(played->order.data);
         assert_ok(bytes_copy(payload, &played->order));
@@ -297,12 +299,13 @@ TEST(a_node_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
     expect_nothing_sent(fixture);
 }
 
-TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
+static void migration_release(struct fixture_release *fixture)
 {
-    struct fixture_release *fixture = *state;
-    struct command command;
+    struct command command = fixture_registration(&fixture->core, 1);
 
-    launch_with_ticket(fixture, "odd", false);
+    command.node_registered.tk_kem = VIEW_OF_ARRAY(fixture->vm->peer_point);
+    assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
+    fixture->recipient = 1;
     decide(fixture, COMMAND_GRANT_ISSUED);
     decide(fixture, COMMAND_LAUNCHED);
     command = fixture_command(&fixture->core, COMMAND_MIGRATION_AUTHORIZED);
@@ -314,7 +317,31 @@ TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
     assert_int_equal(fixture_do(&fixture->core, &command), REFUSAL_NONE);
     key_release_begin(fixture->leader.reconciler->keys, &fixture->vm->vm, ORDER_MIGRATE);
     answer(fixture, STATUS_OK);
+}
+
+TEST(a_migration_that_only_the_states_copy_of_the_policy_allows_gets_no_key)
+{
+    struct fixture_release *fixture = *state;
+
+    launch_with_ticket(fixture, "odd", false);
+    migration_release(fixture);
     expect_nothing_sent(fixture);
+}
+
+TEST(a_proof_is_requested_at_once_after_a_migration_but_only_once)
+{
+    struct fixture_release *fixture = *state;
+    struct vm moved;
+
+    launch_with_ticket(fixture, "odd", true);
+    migration_release(fixture);
+    assert_non_null(fixture->order.data);
+    moved = *registry_vm(fixture->core.registry, &fixture->vm->vm);
+    moved.state = VM_RUNNING;
+    for (unsigned i = 0; i < 2; i++) {
+        key_release_request_proof(fixture->leader.reconciler->keys, &moved);
+        assert_int_equal(fixture->reissue_count, 1);
+    }
 }
 
 TEST(a_backup_gets_keys_only_after_a_commit_and_if_the_ticket_allows_the_node)
