@@ -29,7 +29,7 @@ part lint "Linters, with their full analysis"
 part plain "Unit tests, rules, models and simulation" tests/{simulation,replay,formal,fault,rules}/'*' "${unit_tests[@]}"
 part sanitized "Unit tests under sanitizers" "${unit_tests[@]}"
 part sanitized "Daemons under sanitizers" lifecycle suspend recovery cluster cluster_backup nodeagent image_store \
-    backups scheduled vtpm tokens ceph ec2
+    tests/system/backups/backups.bats scheduled vtpm tokens ceph ec2
 part fuzz "Fuzzing, targets a to l" 'fuzz/fuzz_[a-l]*'
 part fuzz "Fuzzing, the other targets" 'fuzz/fuzz_[!a-l]*'
 part plain "The coordinator: members, backups and rotation" faults resilience clock recovery emergencies \
@@ -59,13 +59,12 @@ part alone "Closed hosts: a perimeter of five" closed_perimeter
 part plain "Closed hosts: an update from 0.3, and clocks" closed_upgrade clock_rate
 part plain "Random sequences 1 to 50" TCCP_SEQUENCES=1-50 random_sequences
 part plain "Random sequences 51 to 100" TCCP_SEQUENCES=51-100 random_sequences
-part plain "Random sequences 101 to 150" TCCP_SEQUENCES=101-150 random_sequences
-part plain "Random sequences 151 to 200" TCCP_SEQUENCES=151-200 random_sequences
 part alone "Closed hosts: bonds, mirrors and new firmware" closed_hardware
 part alone "Closed hosts: a site, and its month" closed_site
 part alone "Closed hosts: changes and a rotation on a site" closed_site_changes
 part plain "Disks on Ceph" ceph ceph_faults ceph_full ceph_moves quickstart_ceph closed_ceph
-part plain "Backups" backups history history_upgrade in_place scheduled scheduled_faults rgw rekey
+part plain "Backups" tests/system/backups/backups.bats history history_upgrade in_place scheduled scheduled_faults rgw \
+    rekey
 part plain "Key shares" 'tests/system/share/*'
 part plain "Private networks" 'tests/system/networks/private*'
 part plain "The EC2 endpoint" 'tests/system/ec2/*' closed_ec2

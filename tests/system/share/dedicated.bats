@@ -194,7 +194,7 @@ daves_launch() {
     node_reboot n1
     customer vm launch image --name early --node n1 --ephemeral --wait
     run ! has_record n1
-    run ! customer vm launch image --name second --dedicated --ephemeral
+    run ! customer vm launch image --name second --dedicated --node n1 --ephemeral
     [[ $output == *"without the record of guests"* ]]
     echo 'record-tenants = true' >>n1/nodeagent.conf
     agent_restart n1
