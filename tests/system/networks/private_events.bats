@@ -46,12 +46,16 @@ restart() {
 }
 
 @test "a member returns after another administrator has changed its SSH keys" {
+    local id
+
     connected web db
     in_guest web 'wg show tccp0 preshared-keys' | grep -E '=\s+\S{43}=$'
     customer_join dave
     customer vm owner add db dave/.config/tccp/dave.key.pub --role admin --yes
     ssh-keygen -q -t ed25519 -N '' -f dave.ssh
-    user=dave restart "$(customer_json .vm vm get db)" --ssh-key dave.ssh.pub
+    id=$(customer_json .vm vm get db)
+    cp db.address "$id.address"
+    user=dave restart "$id" --ssh-key dave.ssh.pub
     connected web db
 }
 

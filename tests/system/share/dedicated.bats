@@ -194,8 +194,10 @@ daves_launch() {
     node_reboot n1
     customer vm launch image --name early --node n1 --ephemeral --wait
     run ! has_record n1
-    run ! customer vm launch image --name second --dedicated --node n1 --ephemeral
+    perimeter_ctl node cordon n2
+    run ! customer vm launch image --name second --dedicated --ephemeral
     [[ $output == *"without the record of guests"* ]]
+    perimeter_ctl node uncordon n2
     echo 'record-tenants = true' >>n1/nodeagent.conf
     agent_restart n1
     eventually 60 n1 -- has_record n1
