@@ -274,8 +274,10 @@ static void take_health_order(struct vms *vms, struct view payload,
         return;
     }
     entry = table_find(&vms->table, &order.vm);
-    if (entry && entry_awaits_share(entry)) {
-        return; /* Any answer would become a verdict. */
+    /* Without the key, any answer would become a verdict. This order can overtake the one with the
+     * key, and the coordinator repeats it. */
+    if (entry && (entry_awaits_share(entry) || (entry->lacks_order && entry->is_held))) {
+        return;
     }
     if (entry) {
         const struct checked_vm vm = entry_checked_vm(entry);
@@ -593,6 +595,7 @@ static void on_inventory(void *argument, const struct launcher_notice *notice,
     if (is_whole && notice->state != GUEST_KILLED && !table_find(&vms->table, &notice->vm)) {
         entry = entry_new(vms, &record);
         entry->is_adopted = true;
+        entry->lacks_order = true;
         entry->grant_generation = notice->has_run ? notice->generation : 0;
         entry_adopt(entry, fds, notice->state);
         return;

@@ -170,6 +170,7 @@ struct vm_entry {
     struct share_hold *share;   /* NULL: it has no key share, or has ended */
     struct guest_tenancy tenancy; /* with which it was admitted, or is to be */
     bool is_admitted;             /* by this agent */
+    bool lacks_order;             /* This agent has found it running, and has had no order yet. */
 
     /* Of its disk, as text. Wiped when QEMU has the disk; of a VM that may migrate or be suspended
      * kept, since QEMU wants them again when the guest goes on after a migration, at either end. */

@@ -423,6 +423,7 @@ static void order_apply(struct vm_entry *entry, struct opened_order *opened,
     const struct launch_order *order = &opened->order;
     const bool is_here = entry->record.state != RECORD_AWAITING_KEY;
 
+    entry->lacks_order = false;
     note_order(entry, order, &opened->policy, identity);
     if (is_here) {
         take_order_again(entry, order, &opened->policy);

@@ -173,6 +173,16 @@ TEST(a_guest_runs_on_under_a_new_agent_and_only_what_needs_the_key_waits)
     WAIT(world, world->health_answer_count == 1)
 }
 
+/* The answer would be an unknown verdict, for which a policy may terminate the VM. */
+TEST(a_new_agent_does_not_answer_a_health_order_that_has_overtaken_the_key)
+{
+    struct agent_world *world = suspendable(*state);
+
+    agent_world_restart_agent(world);
+    health_order(world);
+    assert_int_equal(world->health_answer_count, 0);
+}
+
 TEST(a_paused_guest_resumes_and_stops_without_its_share)
 {
     struct agent_world *world = suspendable(*state);
