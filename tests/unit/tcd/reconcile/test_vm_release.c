@@ -166,6 +166,7 @@ static void answer(struct fixture_release *fixture, enum status status)
 {
     replica_done done = fixture->done;
 
+    ASSERT(done);
     fixture->done = NULL;
     done(fixture->argument, status);
 }
