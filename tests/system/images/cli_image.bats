@@ -189,19 +189,22 @@ seal() {
 
 @test "the next command removes the directory of a killed one, but not of one that runs" {
     mkdir tools image.mine.new image.7.new
+    # This qemu-img keeps the first command busy until the test kills both.
     printf '#!/bin/sh\necho $$ >"%s/runs"\nexec sleep 60\n' "$folder" >tools/qemu-img
     chmod +x tools/qemu-img
     chmod 700 image.mine.new
     chmod 755 image.7.new
     PATH=$folder/tools:$PATH "$tccpctl" image seal raw --out image --vcpu 1 --memory 64M 2>errors 3>&- &
     pid=$!
-    until [ -s runs ]; do sleep 0.05; done
+    timeout 60 sh -c 'until [ -s runs ]; do sleep 0.05; done'
     seal
     expect 0
     [ -d "image.$pid.new" ]
     rm -r image
     kill -KILL "$pid" "$(<runs)"
-    wait "$pid" || true
+    code=0
+    wait "$pid" || code=$?
+    [ "$code" = 137 ]
     seal
     expect 0
     [ "$(echo image.*)" = 'image.7.new image.mine.new' ]

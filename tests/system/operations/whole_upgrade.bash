@@ -108,7 +108,8 @@ node_start()
     eventually 60 "$1" tc1 -- is_heard_after "$1" "$contact"
 }
 
-# A customer's disks need different names, but the guest's commands expect "data".
+# A customer's disks need different names, but the guest's commands expect "data". The guest waits until the
+# disk is plugged in, and `guest` limits that wait.
 # shellcheck disable=SC2016  # The guest expands them.
 data_disk_link()
 {
