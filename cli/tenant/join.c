@@ -15,7 +15,7 @@
 #include "lib/client/base/files.h"
 #include "lib/client/image/store_client.h"
 #include "lib/client/session/trust.h"
-#include "lib/perimeter/closed_members.h"
+#include "lib/perimeter/strict_mode.h"
 #include "lib/transport/address.h"
 #include "lib/transport/timer.h"
 
@@ -259,7 +259,7 @@ static enum exit_code join_finish(struct join *join)
 {
     const struct cli *cli = join->cli;
     OWN(client_session) struct client_session *session = NULL;
-    OWN(bytes) struct bytes bytes = {0}, statement = {0};
+    OWN(bytes) struct bytes bytes = {0}, statement = {0}, strict = {0};
     OWN(bundle) struct bundle *bundle = NULL;
     struct refusal refusal = {.code = REFUSAL_NOT_CLOSED};
 
@@ -268,7 +268,7 @@ static enum exit_code join_finish(struct join *join)
     CLI_TRY(session_verify_bundle(session, "join", bytes_view(&bytes), &bundle));
     if (join->context.is_draft && join->context.needs_closed_hosts &&
         join->certificate.role == ROLE_CUSTOMER) {
-        CLI_TRY(closed_members_ask(session, &statement));
+        CLI_TRY(statements_ask(session, &statement, &strict));
         if (closed_members_check(bytes_view(&statement), bundle, &refusal) != STATUS_OK) {
             /* The draft stays, and requires closed hosts, until the user decides otherwise. */
             return report_refusal_with(
@@ -276,10 +276,13 @@ static enum exit_code join_finish(struct join *join)
                 "ask the operator for closed hosts; or, if the operator may read your VMs, repeat "
                 "the command with --allow-ordinary-hosts");
         }
+        /* A perimeter never leaves strict mode, so the operator must not hide it later. */
+        join->context.needs_strict =
+            strict_mode_require(bytes_view(&strict), bundle, &refusal) == STATUS_OK;
     }
     CLI_TRY(identity_store_certificate(&cli->client, &join->identity,
                                        bytes_view(&join->identity.certificate)));
-    CLI_TRY(join_context_finish(cli, &join->context, bundle->manifest));
+    CLI_TRY(join_context_finish(cli, &join->context, bundle));
     return join->certificate.role == ROLE_CUSTOMER ? store_check(cli, session) : EXIT_DONE;
 }
 
@@ -333,6 +336,21 @@ static void overrides_warn(const struct cli *cli)
     }
 }
 
+static bool needs_strict(const struct join *join)
+{
+    return join->context.needs_strict || setting_needs_strict(join->cli);
+}
+
+static const char *hosts_sentence(const struct join *join)
+{
+    if (needs_strict(join)) {
+        return "Your VMs will run only on closed hosts, in strict mode.";
+    }
+    return join->context.needs_closed_hosts
+               ? "Your VMs will run only on closed hosts."
+               : "Your VMs may run on ordinary hosts, whose root can read them.";
+}
+
 static enum exit_code result_show(const struct join *join)
 {
     static const struct column columns[] = {{"NAME", "name", 0}, {NULL, NULL, 0}};
@@ -358,6 +376,7 @@ static enum exit_code result_show(const struct join *join)
         value_set_string(object, "identity", join->context.identity);
         value_set_string(object, "context", join->context.path);
         value_set_bool(object, "needs_host_profile", join->context.needs_closed_hosts);
+        value_set_bool(object, "needs_strict", needs_strict(join));
         return output_object(cli, object, columns);
     }
     if (!is_admitted) {
@@ -366,9 +385,7 @@ static enum exit_code result_show(const struct join *join)
     }
     (void)printf("You have joined as the %s %s.\n", role, join->certificate.subject);
     if (join->certificate.role == ROLE_CUSTOMER) {
-        (void)printf("%s\n", join->context.needs_closed_hosts
-                                 ? "Your VMs will run only on closed hosts."
-                                 : "Your VMs may run on ordinary hosts, whose root can read them.");
+        (void)printf("%s\n", hosts_sentence(join));
     }
     if (option_is_set(cli, "context")) {
         (void)printf("To use this context, run: export TCCP_CONTEXT=%s\n", context_name(cli));
@@ -422,7 +439,9 @@ const struct cli_command join_commands[] = {
      "--no-wait, run it again later. It overwrites no key and no context. Use --context NAME for a "
      "second cloud, and --identity for a key that you have already.\n"
      "The context requires closed hosts unless you pass --allow-ordinary-hosts, because an "
-     "operator could hide them.\n"
+     "operator could hide them. If the cloud is in strict mode, the context requires that too.\n"
+     "If the key holders have published a succession pin, set TCCP_SUCCESSION_PIN to it. The "
+     "context keeps the succession that was verified.\n"
      "In that context, commands wait for their result, and exports are complete. `vm launch` uses "
      "the only network and your SSH key, allows migration, and never falls back to an ephemeral "
      "disk.\n"

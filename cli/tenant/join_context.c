@@ -4,6 +4,7 @@
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
+#include "lib/perimeter/memory_text.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -37,10 +38,11 @@ static bool list_has(const struct address_list *list, const char *address)
     return false;
 }
 
-/* A draft has no manifest. */
+/* A draft has no bundle. */
 static struct writer text_of(const struct join_context *context, struct address_list addresses,
-                             bool needs_closed_hosts, const struct manifest *manifest)
+                             bool needs_closed_hosts, const struct bundle *bundle)
 {
+    const struct manifest *manifest = bundle ? bundle->manifest : NULL;
     struct writer text = writer_new(CONTEXT_SIZE_MAX);
     char id[PERIMETER_ID_TEXT_SIZE];
 
@@ -63,6 +65,13 @@ static struct writer text_of(const struct join_context *context, struct address_
     string_write(&text, context->identity);
     writer_format(&text, "\nneeds-host-profile = %s\ndefaults = \"" JOIN_DEFAULTS "\"\n",
                   needs_closed_hosts ? "true" : "false");
+    if (bundle && context->needs_strict) {
+        writer_format(&text, "needs-strict = true\n");
+    }
+    if (bundle && bundle->root.succession > 0) {
+        writer_format(&text, "succession-pin = \"%s\"\n",
+                      succession_pin_show(root_pin(&bundle->root)).text);
+    }
     return text;
 }
 
@@ -121,11 +130,10 @@ enum exit_code join_context_open(const struct cli *cli, struct join_context *con
 }
 
 static enum exit_code context_write(const struct cli *cli, const struct join_context *context,
-                                    const struct manifest *manifest)
+                                    const struct bundle *bundle)
 {
     OWN(writer)
-    struct writer text =
-        text_of(context, context->addresses, context->needs_closed_hosts, manifest);
+    struct writer text = text_of(context, context->addresses, context->needs_closed_hosts, bundle);
 
     CLI_TRY(cli_check(cli, "write the context", text.status));
     folders_make(context->path);
@@ -143,10 +151,10 @@ enum exit_code join_context_begin(const struct cli *cli, struct join_context *co
 }
 
 enum exit_code join_context_finish(const struct cli *cli, const struct join_context *context,
-                                   const struct manifest *manifest)
+                                   const struct bundle *bundle)
 {
     /* The user may have edited the file during the wait. */
     return file_equals_draft(context, context->addresses, context->needs_closed_hosts)
-               ? context_write(cli, context, manifest)
+               ? context_write(cli, context, bundle)
                : EXIT_DONE;
 }

@@ -8,7 +8,7 @@
 
 #include "cli/common/cli.h"
 
-#include "lib/perimeter/manifest.h"
+#include "lib/perimeter/bundle.h"
 #include "lib/settings/user_settings.h"
 
 struct join_context {
@@ -16,6 +16,7 @@ struct join_context {
     struct address_list addresses;
     struct digest perimeter_id;
     bool needs_closed_hosts;
+    bool needs_strict;       /* A draft does not have it. */
     char identity[PATH_MAX]; /* That of an existing file replaces it. */
 
     char path[PATH_MAX];
@@ -26,8 +27,9 @@ struct join_context {
 enum exit_code join_context_open(const struct cli *cli, struct join_context *context);
 /* The next two leave a file alone that is not a draft. */
 enum exit_code join_context_begin(const struct cli *cli, struct join_context *context);
-/* Adds the addresses of the other members, so that the context outlives the one that was named. */
+/* Adds the addresses of the other members, so that the context outlives the one that was named. It
+ * also pins the key holders' succession, which then holds on any machine that gets the file. */
 enum exit_code join_context_finish(const struct cli *cli, const struct join_context *context,
-                                   const struct manifest *manifest);
+                                   const struct bundle *bundle);
 
 #endif

@@ -173,6 +173,18 @@ proves() {
     [ "$(customer vm proof verify forged/web.proof -o json | jq -c '.[0] | [.host_profile, .strict]')" = '[true,false]' ]
 }
 
+@test "a customer who joins a strict perimeter requires strict mode" {
+    local newcomer=(env -i "HOME=$perimeter/erin" USER=erin "$programs/cli/tccpctl")
+    local join=(join "$(perimeter_addresses | sed -n 2p)" "$(cat id)" --no-passphrase)
+
+    "${newcomer[@]}" "${join[@]}" --no-wait
+    perimeter_ctl user add erin --role customer --public-key erin/.config/tccp/erin.key.pub
+    run -0 "${newcomer[@]}" "${join[@]}"
+    [[ $output == *"in strict mode"* ]]
+    [ "$("${newcomer[@]}" config -o json | jq .needs_strict)" = true ]
+    [ "$("${newcomer[@]}" "${join[@]}" -o json | jq .needs_strict)" = true ]
+}
+
 @test "the first pages for auditors, operators and key holders show what their commands print" {
     # shellcheck source=tests/support/examples.sh
     . "$TOP_SRCDIR/tests/support/examples.sh"

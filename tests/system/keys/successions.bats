@@ -133,6 +133,16 @@ wiped_node_refuses() {
     [ "$(cat "$memory.succession")" = "$pin" ]
 }
 
+@test "join pins the succession in its context" {
+    local newcomer=(env -i "HOME=$perimeter/erin" USER=erin "$programs/cli/tccpctl")
+    local join=(join "$(perimeter_addresses | sed -n 2p)" "$(cat id)" --no-passphrase --allow-ordinary-hosts)
+
+    "${newcomer[@]}" "${join[@]}" --no-wait
+    perimeter_ctl user add erin --role customer --public-key erin/.config/tccp/erin.key.pub
+    "${newcomer[@]}" "${join[@]}"
+    [ "$("${newcomer[@]}" config -o json | jq -r .succession_pin)" = "$pin" ]
+}
+
 @test "a client, a running node and a wiped node refuse a rival chain of equal length" {
     process_end tc1
     : >"$run/n1.log"
