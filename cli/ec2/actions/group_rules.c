@@ -55,6 +55,11 @@ static bool is_late(const struct ec2_call *call, const Tccp__Ec2Record *record)
     if (!vm) {
         return record->instance->vm.len > 0 && !ec2_is_administered(records, record);
     }
+    /* A port stays open until the node has the rules, whatever the coordinator has stored. A launch
+     * can take minutes, and has no guest yet. */
+    if (vm->allow_pending && !vm_is_in(vm, WIRE_VM_LAUNCHING)) {
+        return true;
+    }
     return (ec2_steps_due(records, record, vm, now_s()) &
             (1U << EC2_STEP_ALLOW | 1U << EC2_STEP_ADDRESS)) != 0;
 }
@@ -90,10 +95,11 @@ enum status ec2_rules_commit(struct ec2_call *call, struct ec2_change *change, s
             return STATUS_OK;
         }
         if (!is_patient) {
-            return ec2_fail(call->error, EC2_UNAVAILABLE,
-                            "The change is stored, but %s does not have it yet. The endpoint keeps "
-                            "trying, and logs why it fails.",
-                            late);
+            return ec2_fail(
+                call->error, EC2_UNAVAILABLE,
+                "The change is stored, but %s does not have it yet. It gets it as soon as its "
+                "node answers. The endpoint logs any other reason.",
+                late);
         }
         is_patient = ec2_call_wait(call, PAUSE_MS);
     }

@@ -67,7 +67,7 @@ console_has() {
     eventually 60 ec2 -- page_answers
     api RevokeSecurityGroupIngress "${rule[@]}"
     vm_has "$(<web)" '.allow == "none"'
-    eventually 30 ec2 -- page_is_filtered
+    page_is_filtered
 }
 
 @test "what cannot be honored is refused by name, and changes nothing" {

@@ -212,6 +212,23 @@ proof_has_failed() {
     process_end carol
 }
 
+@test "a rule is not reported as revoked while the instance's node has yet to hear of that" {
+    local rule=(GroupName=default IpProtocol=tcp FromPort=81 ToPort=81 CidrIp=10.9.0.0/24) id agent request has_waited=no
+
+    id=$(instance_run blank)
+    becomes "$id" running
+    api AuthorizeSecurityGroupIngress "${rule[@]}"
+    agent=$(pgrep -P "$(process_pid "$(perimeter_json .node vm get "$id")")" -x nodeagent)
+    kill -STOP "$agent"
+    api RevokeSecurityGroupIngress "${rule[@]}" >revoked 3>&- &
+    request=$!
+    # The endpoint looks 20 times in the second for which nothing may happen.
+    wait_until 10 vm_has "$id" '.allow == "none"' && sleep 1 && [ ! -s revoked ] && has_waited=yes
+    kill -CONT "$agent"
+    wait "$request"
+    [ $has_waited = yes ]
+}
+
 @test "a VM that its policy holds is neither started nor stopped" {
     local id node
 
