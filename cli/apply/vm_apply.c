@@ -46,7 +46,7 @@ struct apply_job {
     struct apply_item *items;
     size_t plan_count;
     struct vm_plan *plans; /* of the items that have actions */
-    bool has_held, can_launch_stopped;
+    bool has_held, has_stopped_backups, can_launch_stopped;
 };
 
 static void apply_job_free(struct apply_job *job)
@@ -252,6 +252,7 @@ static enum exit_code item_plan(const struct cli *cli, struct apply_job *job,
                      item->file.name);
     }
     CLI_TRY(apply_schedule_announce(cli, session, &survey));
+    job->has_stopped_backups |= survey.lacks_destination;
     if (plan.count > 0) {
         CLI_TRY(apply_owners_announce(cli, session, &survey, item->access));
         job->plans[job->plan_count++] = apply_survey_needs(&survey, &plan);
@@ -436,7 +437,10 @@ static enum exit_code vm_apply(struct cli *cli)
         CLI_TRY(item_apply(&inner, &job, &job.items[i]));
     }
     CLI_TRY(job_show(cli, &job));
-    return job.has_held ? EXIT_UNTRUSTED : EXIT_DONE;
+    if (job.has_held) {
+        return EXIT_UNTRUSTED;
+    }
+    return job.has_stopped_backups ? EXIT_FAILED : EXIT_DONE;
 }
 
 OPTIONS(apply_options) = {

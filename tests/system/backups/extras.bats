@@ -144,7 +144,7 @@ delete() {
     # Bob knows the login.
     [[ $output == *"late has no scheduled backups (the bucket needs a new login)"*"--keep-monthly 6 --to URL"* ]]
     describe "backup-to = \"${bucket[0]}\"" 'backup-login-file = "login"' 'backup-ca = "../store/certificate.pem"'
-    run -0 applies ""
+    run -1 customer vm apply site/db.vm
     [[ $output == *"the backups of db have stopped"* ]]
 }
 
