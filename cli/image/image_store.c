@@ -32,8 +32,24 @@ static enum exit_code push_command(struct cli *cli)
     return output_object(cli, object, columns);
 }
 
-static struct value *row_of(const struct stored_image *image, const struct image_users *users)
+static struct value *rescues_of(const struct stored_image *image, const struct disk_copies *copies)
 {
+    struct value *names = value_list();
+
+    for (size_t i = 0; i < copies->count; i++) {
+        const struct stored_copy *copy = &copies->items[i].stored;
+
+        if (digest_equal(&copy->image, &image->image) &&
+            strcmp(copies->items[i].status, "current") != 0) {
+            value_add(names, value_string(*copy->disk_name ? copy->disk_name : copy->vm_name));
+        }
+    }
+    return names;
+}
+
+static struct value *row_of(const struct stored_image *image, const struct image_catalog *catalog)
+{
+    const struct image_users *users = &catalog->users;
     struct value *row = value_object(), *used_by = value_list();
 
     for (size_t i = 0; i < users->count; i++) {
@@ -45,6 +61,7 @@ static struct value *row_of(const struct stored_image *image, const struct image
     value_set_number(row, "size", image->size);
     value_set_bool(row, "complete", image->is_complete);
     value_set(row, "used_by", used_by);
+    value_set(row, "needed_to_rescue", rescues_of(image, &catalog->copies));
     value_set_string(row, "location", image->location);
     return row;
 }
@@ -56,6 +73,7 @@ static enum exit_code list_command(struct cli *cli)
         {"SIZE", "size", COLUMN_BYTES},
         {"COMPLETE", "complete", 0},
         {"USED BY", "used_by", 0},
+        {"NEEDED TO RESCUE", "needed_to_rescue", 0},
         {"LOCATION", "location", COLUMN_WIDE},
         {NULL, NULL, 0},
     };
@@ -66,7 +84,7 @@ static enum exit_code list_command(struct cli *cli)
     CLI_TRY(cli_session_open(cli, false, &session));
     CLI_TRY(image_list(session, &catalog));
     for (size_t i = 0; i < catalog.count; i++) {
-        value_add(rows, row_of(&catalog.items[i], &catalog.users));
+        value_add(rows, row_of(&catalog.items[i], &catalog));
     }
     return output_list(cli, rows, columns);
 }
@@ -132,7 +150,8 @@ const struct cli_command image_store_commands[] = {
      "`vm launch` and `vm import` upload the image automatically.",
      image_push_options, push_command},
     {"image", "list", "", 0, 0, "list your images in the image store",
-     "USED BY names the VMs and data disks that need an image. COMPLETE is based on the sizes "
+     "USED BY names the VMs and data disks that need an image, and NEEDED TO RESCUE the deleted or "
+     "forgotten disks that do. COMPLETE is based on the sizes "
      "of the files, not on their contents.",
      NULL, list_command},
     {"image", "remove", "DIR|ID", 1, 1, "remove an image from the image store",

@@ -1,7 +1,6 @@
 #include "lib/client/store/image_catalog.h"
 
 #include "lib/base/protobuf.h"
-#include "lib/client/vm/disk_copies.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,6 +127,7 @@ void image_catalog_free(struct image_catalog *catalog)
 {
     free(catalog->items);
     image_users_free(&catalog->users);
+    disk_copies_free(&catalog->copies);
 }
 
 enum exit_code image_list(struct client_session *session, struct image_catalog *catalog)
@@ -138,6 +138,8 @@ enum exit_code image_list(struct client_session *session, struct image_catalog *
 
     CLIENT_TRY(store_log_in(session, &store));
     CLIENT_TRY(image_users_find(session, &catalog->users));
+    session_restart_timeout(session);
+    CLIENT_TRY(disk_copies_list_if_known(session, &catalog->copies));
     CLIENT_TRY(images_list(&store, &images));
     catalog->items = calloc(images.count + 1, sizeof *catalog->items);
     if (!catalog->items) {

@@ -12,6 +12,7 @@
 
 #include "lib/client/base/name_list.h"
 #include "lib/client/store/image_users.h"
+#include "lib/client/vm/disk_copies.h"
 
 struct pushed_image {
     char location[IMAGE_LOCATION_SIZE];
@@ -32,6 +33,7 @@ struct image_catalog {
     size_t count;
     struct stored_image *items;
     struct image_users users;
+    struct disk_copies copies; /* A rescue of any of them needs its image. */
 };
 void image_catalog_free(struct image_catalog *catalog);
 DEFINE_OWN_VALUE(image_catalog, image_catalog_free)

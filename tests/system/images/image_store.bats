@@ -217,6 +217,7 @@ log_has() {
     data=$(laptop office vm disk copies web2 -o json | jq -r '.[] | select(.disk == "data") | .disk_id')
     laptop office vm disk remove "$data" --yes
     eventually 30 n1 -- has_deleted_copies 2
+    [ "$(listed backup '.used_by + (.needed_to_rescue | sort)')" = '["data","web2"]' ]
     # The node would set these files aside if a recovery had forgotten them.
     deleted=$(find . -type d -name deleted -print -quit)
     mv "$deleted" "${deleted%/*}/set-aside"
