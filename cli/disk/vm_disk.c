@@ -6,8 +6,10 @@
 #include "cli/disk/disk_options.h"
 
 #include "lib/base/time_text.h"
+#include "lib/client/base/name_list.h"
 #include "lib/client/base/size_text.h"
 #include "lib/client/disk/disk_change.h"
+#include "lib/client/disk/disk_find.h"
 #include "lib/client/disk/pool_move.h"
 #include "lib/client/launch/fence_defaults.h"
 #include "lib/client/vm/vm_disk_text.h"
@@ -100,6 +102,37 @@ static enum exit_code long_fence_warn(struct client_session *session, const char
     return EXIT_DONE;
 }
 
+/* A local disk cannot be attached to a VM in a pool, and the move cannot be undone. */
+static enum exit_code left_behind_confirm(const struct cli *cli, struct client_session *session,
+                                          const Tccp__VmStatus *vm)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    struct name_list names = {""};
+
+    if (!vm->disk || vm->disk->shared) {
+        return EXIT_DONE;
+    }
+    CLI_TRY(disks_ask(session, "", &response));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = response->disks->disks[i];
+
+        if (disk->vm.len == 0 && !disk->shared && !disk->removed &&
+            strcmp(disk->last_vm_name, vm->name) == 0) {
+            name_list_add(&names, disk->name);
+        }
+    }
+    if (!*names.text) {
+        return EXIT_DONE;
+    }
+    client_alert(&cli->client, "disks-left-behind",
+                 "the detached disks of %s (%s) stay local, and it cannot attach them afterwards; "
+                 "they move too if you attach them first",
+                 vm->name, names.text);
+    CLI_TRY(confirm(cli, "Move the VM without them"));
+    session_begin_anew(session);
+    return EXIT_DONE;
+}
+
 static enum exit_code vm_disk_move(struct cli *cli)
 {
     OWN(client_session) struct client_session *session = NULL;
@@ -110,6 +143,7 @@ static enum exit_code vm_disk_move(struct cli *cli)
 
     CLI_TRY(vm_look_up_once(cli, &vms, &vm));
     CLI_TRY(cli_session_open(cli, false, &session));
+    CLI_TRY(left_behind_confirm(cli, session, vm));
     CLI_TRY(client_pool_move(session, vm, &has_moved));
     note(cli,
          has_moved ? "the disks of %s are in the Ceph pool now"
@@ -200,7 +234,8 @@ const struct cli_command vm_disk_commands[] = {
     {"vm", "disk move", "NAME|ID", 1, 1, "move a VM's local disks into a Ceph pool",
      "Afterwards the VM can start on any node with that pool. It must be stopped or suspended, "
      "its policy must allow migration, and its node needs a pool. Data disks, snapshots, saved "
-     "memory and a vTPM move too. Only the VM's owners can move its disks.\n"
+     "memory and a vTPM move too. Only the VM's owners can move its disks. If disks were detached "
+     "from it, the command asks before it leaves them behind, unless you pass --yes.\n"
      "The command waits for the copy, and then discards the local files, which are kept for up to "
      "7 days. If it is interrupted, repeat it. Disks cannot move back.\n"
      "Example:\n"

@@ -51,6 +51,13 @@ image_is_deleted() {
 @test "a move says what it needs: a stopped VM, and a node with a pool" {
     launch db --may-migrate --vtpm
     customer vm disk add db extra 8M --wait
+    customer vm stop db --force --yes --wait
+    customer vm disk detach db extra
+    run -64 customer vm disk move db </dev/null
+    [[ $output == *"detached disks of db (extra) stay local"* ]]
+    customer vm disk attach db extra
+    customer vm start db --wait
+    goes_on db
     committed db >early.has
     customer vm snapshot create db early
     goes_on db
