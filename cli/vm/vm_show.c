@@ -40,6 +40,7 @@ static const struct column columns[] = {
     {"STATE", "state", 0},
     {"PROTECTION", "protection", 0},
     {"VERIFIED", "protection_verified_at", COLUMN_ALONE},
+    {"DEDICATED", "dedicated_verified", COLUMN_WIDE},
     {"GENERATION", "generation", COLUMN_WIDE},
     {"VCPU", "vcpu_count", COLUMN_WIDE},
     {"MEMORY", "memory_size", COLUMN_WIDE | COLUMN_BYTES},

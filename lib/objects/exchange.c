@@ -600,6 +600,10 @@ static const char *meaning_of(const struct http_exchange *exchange)
     if (exchange->code == CODE_TOO_LARGE) {
         return ": it limits the size of uploads";
     }
+    /* nginx answers so if the directory disappears during an upload. */
+    if (exchange->code == CODE_SERVER_ERROR && strcmp(exchange->method, "PUT") == 0) {
+        return ": it cannot write the file, or the directory was removed meanwhile";
+    }
     if (exchange->code == CODE_FULL) {
         return ": it is full";
     }

@@ -97,6 +97,7 @@ daves_launch() {
     perimeter_ctl node list
     is_proved_dedicated db
     [ "$(customer_json '[.dedicated, .dedicated_verified] | all' vm get db)" = true ]
+    customer vm list -o wide | grep -E '^db +running +closed hosts +yes '
     customer vm get db | grep "No other customer's VM has shared its node"
     [ "$(customer_json ".[0].dedicated" vm proof verify image/db.proof)" = true ]
 }
