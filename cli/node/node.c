@@ -402,6 +402,8 @@ OPTIONS(node_replace_options) = {
 
 const struct cli_command node_commands[] = {
     {"node", "list", "", 0, 0, "list the nodes",
+     "APPRAISED BY says whether the verdict comes from the `current` version of the node's policy, "
+     "or from an `older` one.\n"
      "With -o wide, the list also shows what each node offers to VMs, and how much of its "
      "memory is in use.",
      NULL, node_list},
