@@ -280,9 +280,12 @@ static bool leader_knows_better(const struct admin_session *session)
 {
     const struct admin *admin = session->admin;
 
-    return session->caller != CALLER_LOCAL && *consensus_leader_address(admin->consensus) &&
-           !consensus_leads(admin->consensus) &&
-           replica_awaits_what_matters(admin->consensus->replica);
+    if (session->caller == CALLER_LOCAL || consensus_leads(admin->consensus)) {
+        return false;
+    }
+    return consensus_has_outdated_documents(admin->consensus, time_wall_s()) ||
+           (*consensus_leader_address(admin->consensus) &&
+            replica_awaits_what_matters(admin->consensus->replica));
 }
 
 void admin_perimeter_get(struct admin_call *call)

@@ -49,6 +49,20 @@ const struct in_force *consensus_documents(const struct consensus *consensus)
     return applied && consensus_leader(consensus) != 0 ? applied : consensus->kept;
 }
 
+bool consensus_has_outdated_documents(const struct consensus *consensus, uint64_t now_s)
+{
+    const struct in_force *documents = consensus_documents(consensus);
+
+    if (!documents || consensus_leader(consensus) == 0) {
+        return false;
+    }
+    if (documents->bundle->has_endorsement && documents->bundle->endorsement.not_after_s < now_s) {
+        return true;
+    }
+    return consensus->kept &&
+           documents->bundle->manifest->version < consensus->kept->bundle->manifest->version;
+}
+
 struct moment consensus_now(const struct consensus *consensus)
 {
     const uint64_t date_s = time_wall_s();

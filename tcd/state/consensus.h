@@ -111,6 +111,9 @@ const char *consensus_leader_address(const struct consensus *consensus);
 /* The documents in force, as far as this member knows; NULL until it belongs to a cluster. Without
  * a leader, a member that has started has not applied all of its log. */
 const struct in_force *consensus_documents(const struct consensus *consensus);
+/* Whether a client would refuse those documents as expired or rolled back. A member passes through
+ * such documents while it catches up with a leader. */
+bool consensus_has_outdated_documents(const struct consensus *consensus, uint64_t now_s);
 /* What the key holders have stated about the documents in force. It verifies their signatures. */
 enum strict_mode consensus_strict_mode(const struct consensus *consensus);
 

@@ -34,6 +34,7 @@ UNIT_TCD = \
 	tests/unit/tcd/nodes/test_node_transfer \
 	tests/unit/tcd/nodes/test_refusals \
 	tests/unit/tcd/state/test_activity \
+	tests/unit/tcd/state/test_consensus \
 	tests/unit/tcd/audit/test_audit_proofs \
 	tests/unit/tcd/audit/test_audit_store \
 	tests/unit/tcd/nodes/test_registration_places \
@@ -115,6 +116,7 @@ tests_unit_tcd_backup_test_handover_check_SOURCES = tests/unit/tcd/backup/test_h
 	tests/support/cluster/backup_fixture.c tests/support/cluster/backup_fixture.h
 tests_unit_tcd_backup_test_handover_check_LDADD = tests/support/libcorefixture.a $(LINK_TCD) $(LINK_MEMBERTEST)
 tests_unit_tcd_test_joining_LDADD = $(LINK_TCD) $(LINK_TEST)
+tests_unit_tcd_state_test_consensus_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_members_test_leadership_LDADD = $(LINK_LEADER_TEST)
 tests_unit_tcd_members_test_conditions_LDADD = $(LINK_TCD) $(LINK_TEST)
 tests_unit_tcd_members_test_peers_LDADD = $(LINK_TCD) $(LINK_TEST)
