@@ -36,6 +36,7 @@ struct client {
     unsigned rivals_taken; /* since a member last served us */
     unsigned spread_ms;
     uint64_t spread_until_ms;
+    uint64_t start_over_until_ms; /* 0 once a member has served us again */
     bool is_open, is_redirecting, is_closing;
     bool is_hinted;         /* current is from a redirection */
     bool has_served;        /* the connection, or the last one, and no attempt was made since */
@@ -64,9 +65,21 @@ static unsigned patience_ms(const struct client *client)
                                       : UINT_MAX;
 }
 
+/* The backoff of a client that starts over can be longer than the time that it has left. */
+static unsigned pause_max_ms(const struct client *client)
+{
+    const uint64_t now_ms = time_boot_ms();
+
+    if (now_ms >= client->start_over_until_ms) {
+        return patience_ms(client);
+    }
+    return (unsigned)MIN(patience_ms(client),
+                         (client->start_over_until_ms - now_ms) / 2 + BACKOFF_BASE_DEFAULT_MS);
+}
+
 static void pause_then_attempt(struct client *client)
 {
-    const unsigned pause_ms = backoff_next_ms(&client->backoff), most_ms = patience_ms(client);
+    const unsigned pause_ms = backoff_next_ms(&client->backoff), most_ms = pause_max_ms(client);
 
     if (time_boot_ms() < client->election_until_ms) {
         backoff_reset(&client->backoff);
@@ -414,7 +427,7 @@ enum status client_redirect(struct client *client, const char *address)
 void client_confirm(struct client *client)
 {
     client->failures = client->failures_in_turn = client->redirects = client->rivals_taken = 0;
-    client->election_until_ms = 0;
+    client->election_until_ms = client->start_over_until_ms = 0;
     backoff_reset(&client->backoff);
     client->has_served = true;
 }
@@ -430,6 +443,7 @@ void client_start_over(struct client *client, uint64_t until_ms)
 
     ASSERT(!client->connection);
     client->failures_in_turn = 0;
+    client->start_over_until_ms = until_ms;
     timer_start(client->timer, MIN(start_over_ms(client), left_ms) * random_u32() >> 32);
 }
 

@@ -84,7 +84,8 @@ void client_set_spread(struct client *client, unsigned spread_ms, uint64_t until
  * For on_failure, when all clients have lost what let them resume cheaply. The next attempt waits
  * for a random part of CLIENT_START_OVER_SPREADS spreads, but not beyond until_ms. The backoff of a
  * client whose spread has no deadline grows to the same length. Otherwise the handshakes of those
- * who were turned away would leave the members no time to serve anybody.
+ * who were turned away would leave the members no time to serve anybody. Until until_ms, a pause
+ * takes only about half of the time that is left.
  */
 enum { CLIENT_START_OVER_SPREADS = 5 };
 void client_start_over(struct client *client, uint64_t until_ms);

@@ -33,8 +33,8 @@ struct fixture {
     struct tls_context *server_tls, *client_tls;
     struct member members[MEMBERS];
     struct client *client;
-    bool found, failed, failed_finally;
-    unsigned failures, election_ms, rival_ms;
+    bool found, failed, failed_finally, was_answered;
+    unsigned failures, election_ms, rival_ms, backoff_ms;
     char detail[300];
     char leader_hint[64]; /* what members that do not lead say */
     char answered_by[64];
@@ -106,6 +106,7 @@ static void on_frame(struct client *client, void *argument, struct view frame)
     struct fixture *fixture = argument;
     const char *answer = (const char *)frame.data;
 
+    fixture->was_answered = true;
     if (strcmp(answer, "leader") == 0) {
         client_confirm(client);
         fixture->found = true;
@@ -152,8 +153,8 @@ static void client_start(struct fixture *fixture, unsigned attempt_max)
         .addresses = addresses,
         .address_count = MEMBERS,
         .tls = fixture->client_tls,
-        .backoff_base_ms = 5,
-        .backoff_max_ms = fixture->election_ms ? UINT_MAX : 40,
+        .backoff_base_ms = fixture->backoff_ms ?: 5,
+        .backoff_max_ms = fixture->election_ms || fixture->backoff_ms ? UINT_MAX : 40,
         .election_ms = fixture->election_ms,
         .rival_ms = fixture->rival_ms,
         .limits = {.handshake_timeout_ms = fixture->rival_ms ? 6 * WAIT_MS : 0},
@@ -507,6 +508,24 @@ TEST(clients_that_start_over_wait_but_not_beyond_their_deadline)
     loop_for(&fixture->loop, 100);
     assert_int_equal(visitor_count(fixture), before);
     client_start_over(fixture->client, time_boot_ms() + 100);
+    assert_true(loop_until(&fixture->loop, &fixture->found, WAIT_MS));
+    fixture_free(fixture);
+}
+
+TEST(a_client_that_starts_over_and_is_turned_away_comes_back_before_its_deadline)
+{
+    struct fixture *fixture = fixture_new();
+
+    fixture->backoff_ms = 100 * WAIT_MS;
+    lose_leader(fixture, UINT_MAX, 0, false);
+    fixture->members[1].is_leader = false;
+    (void)snprintf(fixture->leader_hint, sizeof fixture->leader_hint, "nobody");
+    assert_true(loop_until(&fixture->loop, &fixture->failed, WAIT_MS));
+    fixture->was_answered = false;
+    client_set_spread(fixture->client, 1, 0);
+    client_start_over(fixture->client, time_boot_ms() + 3000);
+    assert_true(loop_until(&fixture->loop, &fixture->was_answered, WAIT_MS));
+    fixture->members[1].is_leader = fixture->members[2].is_leader = true;
     assert_true(loop_until(&fixture->loop, &fixture->found, WAIT_MS));
     fixture_free(fixture);
 }
