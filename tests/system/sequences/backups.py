@@ -1,6 +1,7 @@
 """The scheduled backups of a sequence, the faults that they meet, and what has to hold for them at its end.
 
 Every backup that is listed as stored restores for each administrator, and shows what its VM's disks held at one moment.
+In the image store, only the owner of the directory finds those that a recovery has forgotten.
 The backup that was made last is still listed, unless a recovery has forgotten it.
 """
 import os
@@ -33,6 +34,7 @@ class Backups:
         self.buckets: dict[str, str] = {}  # The bucket that each VM uses, if it is not the first.
         self.made: dict[tuple[str, str], dict[str, Blocks]] = {}  # What each requested backup of a VM holds.
         self.latest: dict[str, str] = {}  # The backup that each VM must still have.
+        self.remembered: set[tuple[str, str]] = set()  # The requested backups since the last recovery.
         self.restore_count = 0
 
     def bucket_options(self, vm: str) -> str:
@@ -52,10 +54,11 @@ class Backups:
         backup: str = self.cloud.customer(f"vm backup create {self.ids[vm]} {options} {WAIT}")["backup"]
         self.made[vm, backup] = self.model.contents(vm)
         self.latest[vm] = backup
+        self.remembered.add((vm, backup))
         return backup
 
-    def stored(self, vm: str) -> list[str]:
-        listed = self.cloud.customer(f"vm backup list {self.ids[vm]}")
+    def stored(self, vm: str, user: str = "carol") -> list[str]:
+        listed = (self.cloud.colleague if user == "dave" else self.cloud.customer)(f"vm backup list {self.ids[vm]}")
         return [backup["backup"] for backup in listed if backup["state"] == "stored"]
 
     def files(self, vm: str, pattern: str) -> list[Path]:
@@ -129,7 +132,9 @@ class Backups:
         if vm in self.latest and not any(backup >= self.latest[vm] for backup in stored):
             raise Failure(f"{vm} has lost the backup {self.latest[vm]}, and lists {stored}")
         for user in ["carol", "dave"] if self.model.roles.get(vm) == "admin" else ["carol"]:
+            reachable = self.stored(vm, user) if self.cloud.kind == "closed" else stored
             for backup in stored:
-                self.check_restore(vm, backup, user, "")
+                if backup in reachable or (vm, backup) in self.remembered:
+                    self.check_restore(vm, backup, user, "")
             if stored and self.cloud.kind != "closed":
                 self.check_restore(vm, self.newest_in_bucket(vm), user, f"--from {self.bucket_options(vm)}")

@@ -250,7 +250,15 @@ class Driver:
 
     def on_drain(self, node: str) -> None:
         self.owner.end_unknown_vms(lambda vm: vm["node"] == node)
-        self.cloud.operator(f"node drain {node} {WAIT}")
+        try:
+            self.cloud.operator(f"node drain {node} {WAIT}")
+        except Refused as refusal:
+            # A node knows of a change of policy that a recovery has forgotten. Only the owner can repeat it.
+            if "an owner has signed number" in str(refusal):
+                for name in sorted(self.owner.unchecked):
+                    if self.model.disks[name].serial == "boot":
+                        self.on_start(name)
+            raise
         self.cloud.operator(f"node uncordon {node}")
 
     def on_rotate(self) -> None:
@@ -270,6 +278,8 @@ class Driver:
     def on_recover(self, backup: str) -> None:
         self.forgotten_snapshots |= self.model.snapshots() - self.snapshots_in_backup[backup]
         self.owner.unchecked = set(self.model.disks)
+        self.owner.carried_over = set(self.model.disks)
+        self.backups.remembered.clear()
         self.backups.latest.clear()
         if self.cloud.epoch(backup) != self.cloud.epoch():
             self.owner.stranded = set(self.model.disks)

@@ -21,6 +21,9 @@ class Owner:
         self.launches: dict[str, str] = {}  # The options that repeat each VM's launch.
         self.unchecked: set[str] = set()  # No guest has read these since a recovery. Only they may need repair.
         self.stranded: set[str] = set()  # These were unchecked when an epoch ended. Only they may need a rescue.
+        # These have not been started since a recovery. If one ran through it, and then ends before its next
+        # checkpoint, the coordinator remembers an earlier writer.
+        self.carried_over: set[str] = set()
         self.rescue_count = 0
 
     def launch(self, vm: str, verb: str, image: str, name: str, options: str = "") -> None:
@@ -152,12 +155,14 @@ class Owner:
 
     def start(self, vm: str) -> None:
         status = self.status(vm)
-        if self.unchecked & self.model.disks_of(vm).keys():
+        is_refused_as_newer = vm in self.carried_over and "disk-newer" in (status["detail"] or "")
+        if is_refused_as_newer or self.unchecked & self.model.disks_of(vm).keys():
             self.repair(vm)
             status = self.status(vm)
         if status["state"] == "suspended":
             self.run(f"vm resume {self.ids[vm]} --accept-replay --yes {WAIT}")
         elif status["state"] in ("stopped", "lost"):
             self.run(f"vm start {self.ids[vm]} {WAIT}")
+            self.carried_over.discard(vm)
         elif status["state"] != "running":
             raise NotYet(f"{vm} is {status['state']}: {status['detail']}")
