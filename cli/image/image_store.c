@@ -151,8 +151,7 @@ const struct cli_command image_store_commands[] = {
      image_push_options, push_command},
     {"image", "list", "", 0, 0, "list your images in the image store",
      "USED BY names the VMs and data disks that need an image, and NEEDED TO RESCUE the deleted or "
-     "forgotten disks that do. COMPLETE is based on the sizes "
-     "of the files, not on their contents.",
+     "forgotten disks that do. COMPLETE is based on the sizes of the files, not on their contents.",
      NULL, list_command},
     {"image", "remove", "DIR|ID", 1, 1, "remove an image from the image store",
      "The command refuses while one of your VMs or data disks needs the image, even if the VM "
