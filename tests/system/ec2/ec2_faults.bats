@@ -222,7 +222,8 @@ proof_has_failed() {
     kill -STOP "$agent"
     api RevokeSecurityGroupIngress "${rule[@]}" >revoked 3>&- &
     request=$!
-    # The endpoint looks 20 times in the second for which nothing may happen.
+    # No condition shows that an answer stays away, so this sleeps. The endpoint polls every 50 ms, and would have
+    # answered within that second if it did not wait for the node.
     wait_until 10 vm_has "$id" '.allow == "none"' && sleep 1 && [ ! -s revoked ] && has_waited=yes
     kill -CONT "$agent"
     wait "$request"
