@@ -10,6 +10,8 @@ bats_require_minimum_version 1.5.0
 perimeter_lease=20s
 perimeter_accelerator=tcg
 perimeter_unshared=yes
+# How long a node tries a server that fails. A file that uses server_holds sets more than any of its tests takes.
+node_patience_s=3
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 
 # backups_perimeter_make FIRST-UID MEMBERS NODES
@@ -25,7 +27,8 @@ backups_perimeter_make()
     done
     perimeter_bootstrap && perimeter_enroll || return
     for name in $(perimeter_names node); do
-        printf 'image-ca = "%s/store/certificate.pem"\nimage-patience-s = 3\n' "$perimeter" >>"$name/nodeagent.conf"
+        printf 'image-ca = "%s/store/certificate.pem"\nimage-patience-s = %d\n' "$perimeter" "$node_patience_s" \
+            >>"$name/nodeagent.conf"
         perimeter_vm_uid=$((uid += 500)) perimeter_launcher "$name"
         perimeter_start "$name"
     done
@@ -155,6 +158,8 @@ server_holds()
 {
     local rules="set \$held 0; if (-f $perimeter/hold) { set \$held \$request_method\$uri; }"
 
+    # With less, the upload would fail or not, depending on how fast the test is.
+    [ "$node_patience_s" -ge 600 ] || return
     store_server_restart "$rules if (\$held ~ ^PUT.*[.]$1\$) { return 503; }"
 }
 

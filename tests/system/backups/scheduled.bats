@@ -6,6 +6,7 @@
 . "$TOP_SRCDIR/tests/system/backups/scheduled.bash"
 
 MARK=written-before-the-increment
+node_patience_s=600
 
 setup_file() {
     [ "$(id -u)" != 0 ] || backups_perimeter_make 766000 1 1

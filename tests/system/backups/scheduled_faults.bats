@@ -9,6 +9,7 @@
 . "$TOP_SRCDIR/tests/system/keys/rotation.bash"
 # shellcheck source=tests/system/recovery/cluster_backup.bash
 . "$TOP_SRCDIR/tests/system/recovery/cluster_backup.bash"
+node_patience_s=600
 
 setup_file() {
     [ "$(id -u)" != 0 ] || backups_perimeter_make 768000 3 2
@@ -222,7 +223,8 @@ fetcher_is_killed() {
 
 @test "a destination that is down makes the backup overdue, until it is back" {
     customer vm backup schedule web --every 1m
-    process_end nginx
+    # A node gives up at once if it is asked to wait for longer than its patience.
+    store_server_restart 'add_header Retry-After 3600 always; return 503;'
     run -1 customer vm backup create web --wait
     eventually 200 n1 n2 -- has_problem vms-backup-overdue
     schedule_has web '.state == "overdue" and .failure != null'
