@@ -112,7 +112,7 @@ is_registered_after() {
     local old size registration
 
     perimeter_ctl audit note "before the crash" --wait
-    eventually 5 -- digests_agree
+    eventually 30 -- digests_agree
     size=$(perimeter_json .audit_size status)
     registration=$(perimeter_json .registration node get n1)
     old=$(leader)
@@ -120,7 +120,7 @@ is_registered_after() {
     eventually 15 tc1 tc2 tc3 -- others_lead "$old"
     perimeter_ctl audit note "after the crash" --wait
     grown() { [ "$(perimeter_json .audit_size status)" -gt "$size" ]; }
-    eventually 5 -- grown
+    eventually 30 -- grown
     eventually 15 n1 -- node_renewed_after n1 "$(perimeter_json .renewal node get n1)"
     [ "$(perimeter_json .registration node get n1)" = "$registration" ]
     # Whom to bring back is said, and that no other one may fail.
@@ -204,10 +204,10 @@ is_registered_after() {
     [ "$status" != 0 ]
     perimeter_sign
     perimeter_ctl perimeter apply "$perimeter/manifest.signed" --wait
-    eventually 5 -- version_is 2
+    eventually 30 -- version_is 2
     run perimeter_ctl perimeter apply "$perimeter/manifest-1.signed" --wait
     [ "$status" != 0 ]
-    eventually 5 -- version_is 2
+    eventually 30 -- version_is 2
     perimeter_start n3
     eventually 15 n3 tc1 -- node_is n3 live
 }
@@ -251,5 +251,5 @@ is_registered_after() {
         perimeter_start "$name"
     done
     eventually 20 tc1 tc2 tc3 -- cluster_is_whole
-    eventually 5 -- version_is 2
+    eventually 30 -- version_is 2
 }

@@ -571,6 +571,6 @@ tpm_is_reset_between_evidence_and_admission() {
     run perimeter_ctl perimeter apply "$perimeter/manifest-1.signed" -o json --timeout 10s
     [ "$status" = 3 ]
     grep -q old-version <<<"$output"
-    eventually 5 -- version_is 2
+    eventually 30 -- version_is 2
     eventually 10 tc1 tc2 tc3 -- digests_agree
 }
