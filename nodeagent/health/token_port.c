@@ -1,5 +1,6 @@
 #include "nodeagent/health/token_port.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/protobuf.h"
 #include "lib/base/secret.h"
 #include "lib/protocol/token/token_line.h"
@@ -21,6 +22,7 @@ struct token_port {
     uv_poll_t poll; /* stopped while `pace` runs */
     struct timer *pace;
     struct token_line line;
+    uint64_t reset_ms; /* The guest may have been reset at any time before the port was opened. */
 };
 
 /* A Unix socket accepts a line of this size whole or not at all. */
@@ -45,6 +47,13 @@ void token_port_reply(struct token_port *port, const Tccp__TokenReply *reply)
     }
 }
 
+void token_port_note_reset(struct token_port *port)
+{
+    if (port) {
+        port->reset_ms = time_boot_ms();
+    }
+}
+
 static void relay(const struct token_port *port, struct token_request *request)
 {
     Tccp__TokenRequest message = TCCP__TOKEN_REQUEST__INIT;
@@ -53,6 +62,7 @@ static void relay(const struct token_port *port, struct token_request *request)
     message.id = request->id;
     message.audience = request->audience;
     message.nonce = request->nonce;
+    message.since_reset_ms = max_u64(time_boot_ms() - port->reset_ms, 1);
     uplink_send_message(port->uplink, TCCP__NODE_MESSAGE_KIND__TOKEN_REQUEST, &message.base,
                         TOKEN_MESSAGE_SIZE_MAX);
 }
@@ -108,6 +118,7 @@ enum status token_port_open(struct uv_loop_s *loop, const struct uplink *uplink,
     port->fd = fd;
     port->pace = TAKE(pace);
     port->poll.data = port;
+    token_port_note_reset(port);
     resume_reading(port);
     *ret_port = port;
     return STATUS_OK;

@@ -483,6 +483,9 @@ static void on_monitor_event(void *argument, const char *name, const struct qmp_
         console_set_frozen(entry->guest->console, strcmp(name, "STOP") == 0);
     }
     entry_power_event(entry, name);
+    if (strcmp(name, "RESET") == 0) {
+        token_port_note_reset(entry->tokens.port);
+    }
     if (strcmp(name, "BLOCK_IO_ERROR") == 0 && data) {
         image_jobs_note_failure(entry->vms->image_jobs, qmp_value_string(data, "reason"));
     }

@@ -407,7 +407,8 @@ bool node_messages_dispatch(void *argument, const struct node *node, Tccp__NodeM
     } else if (kind == TCCP__NODE_MESSAGE_KIND__SHARE_EVIDENCE) {
         share_relay_receive(reconciler->relay, node, message);
     } else if (kind == TCCP__NODE_MESSAGE_KIND__TOKEN_REQUEST) {
-        token_issuer_request(reconciler->tokens, node->registration.id, message);
+        token_issuer_request(reconciler->tokens, reconciler->health, node->registration.id,
+                             message);
     } else {
         return false;
     }

@@ -431,3 +431,21 @@ enum status health_checks_request(struct health_checks *health, const struct vm 
     (void)health_checks_reconcile(health, vm);
     return STATUS_OK;
 }
+
+bool health_checks_cover_boot(struct health_checks *health, const struct digest *vm,
+                              uint64_t since_reset_ms)
+{
+    struct health_record *record = record_map_find(health->records, vm);
+    const uint64_t now_ms = health->context->clock_ms();
+
+    /* Without a record, everything is due as soon as the VM can be measured. */
+    if (!record || record->checked_ms[PROPERTY_RUNTIME] == 0) {
+        return false;
+    }
+    if (now_ms - record->checked_ms[PROPERTY_RUNTIME] < since_reset_ms) {
+        return true;
+    }
+    record->checked_ms[PROPERTY_RUNTIME] = 0;
+    schedule_visit(&health->context->schedule, vm, now_ms);
+    return false;
+}

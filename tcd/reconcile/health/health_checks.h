@@ -30,6 +30,10 @@ struct health_checks *health_checks_new(struct reconcile_context *context,
 /* The VM must be measurable (tcd/core/health/health.h). Returns STATUS_BUSY if too many wait. */
 WARN_UNUSED enum status health_checks_request(struct health_checks *health, const struct vm *vm,
                                               const struct health_question *question);
+/* Whether the last verdict on the VM's kernel is from a check that began at most that long ago. If
+ * it is not, a check becomes due. */
+bool health_checks_cover_boot(struct health_checks *health, const struct digest *vm,
+                              uint64_t since_reset_ms);
 /* Begins a check that is due, and repeats or gives up an open one. Returns when it has to be called
  * again, or AGENDA_NEVER. */
 uint64_t health_checks_reconcile(struct health_checks *health, const struct vm *vm);

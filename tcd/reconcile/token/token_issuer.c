@@ -4,6 +4,7 @@
 #include "lib/base/table.h"
 #include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
+#include "tcd/reconcile/health/health_checks.h"
 #include "tcd/reconcile/token/peer_lists.h"
 #include "tcd/reconcile/token/token_rules.h"
 
@@ -226,7 +227,19 @@ static void enqueue(struct token_issuer *issuer, const struct token_job *job)
     queued->request = job->request;
 }
 
-void token_issuer_request(struct token_issuer *issuer, uint64_t registration, struct view payload)
+/* For a request that would otherwise be granted. */
+static bool awaits_kernel_check(const struct token_issuer *issuer, struct health_checks *health,
+                                const struct token_job *job, uint64_t since_reset_ms)
+{
+    const struct vm *vm = registry_vm(consensus_registry(issuer->consensus), &job->vm);
+
+    return since_reset_ms != 0 && !token_request_is_for_peers(&job->request) &&
+           health_policy_token_needs(&vm->policy.health, PROPERTY_RUNTIME) &&
+           !health_checks_cover_boot(health, &job->vm, since_reset_ms);
+}
+
+void token_issuer_request(struct token_issuer *issuer, struct health_checks *health,
+                          uint64_t registration, struct view payload)
 {
     OWN(message)
     Tccp__TokenRequest *message = (Tccp__TokenRequest *)protobuf_unpack(
@@ -241,6 +254,10 @@ void token_issuer_request(struct token_issuer *issuer, uint64_t registration, st
     if (token_request_set(&job.request, view_string(message->id), view_string(message->audience),
                           view_string(message->nonce))) {
         decision = decide(issuer, &job);
+    }
+    if (decision == TOKEN_GRANTED &&
+        awaits_kernel_check(issuer, health, &job, message->since_reset_ms)) {
+        decision = TOKEN_NOT_CHECKED;
     }
     /* A refusal needs no barrier, and a node must not displace the requests of another's VMs. */
     if (decision != TOKEN_GRANTED) {

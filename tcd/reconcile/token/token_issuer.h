@@ -5,8 +5,10 @@
  * - A token is decided and signed in one turn of the loop, after a read barrier that began after
  * its request arrived. A deposed leader therefore issues none.
  * - Its lifetime counts from before that barrier, so a leader that stalls cannot prolong it.
- * - A request causes no command and no health check. An intruder could otherwise restore the
- *   kernel, have it checked, and change it again.
+ * - A verdict on a kernel yields no token after the guest has been reset. The first request then
+ *   causes a check, provided that all verdicts are healthy.
+ * - No other request causes a command or a check. An intruder could otherwise restore the kernel,
+ *   have it checked, and change it again.
  * - A VM has at most one request in the queue, and one turn signs at most one batch.
  *
  * Requests for the peers of a private network (peer_lists.h) take the same way, so a deposed leader
@@ -22,6 +24,7 @@
 
 enum { TOKEN_BATCH_COUNT_MAX = 128 };
 
+struct health_checks;
 struct token_issuer;
 
 struct token_issuer *token_issuer_new(const struct consensus *consensus,
@@ -30,7 +33,8 @@ struct token_issuer *token_issuer_new(const struct consensus *consensus,
 void token_issuer_free(struct token_issuer *issuer);
 
 /* Handles a TokenRequest from the connection of this registration. */
-void token_issuer_request(struct token_issuer *issuer, uint64_t registration, struct view payload);
+void token_issuer_request(struct token_issuer *issuer, struct health_checks *health,
+                          uint64_t registration, struct view payload);
 
 void token_issuer_measure(const struct token_issuer *issuer, struct measures *measures);
 

@@ -112,7 +112,7 @@ static const char *ask_at_once(unsigned node, unsigned number, const char *versi
     request.nonce = protobuf_string(version);
     assert_ok(protobuf_pack(&request.base, TOKEN_MESSAGE_SIZE_MAX, &bytes));
     world.answer[0] = '\0';
-    token_issuer_request(world.issuer, fixture_node(&fixture, node)->registration.id,
+    token_issuer_request(world.issuer, NULL, fixture_node(&fixture, node)->registration.id,
                          bytes_view(&bytes));
     return world.answer;
 }

@@ -159,7 +159,7 @@ static void request_send(unsigned node, unsigned vm, const char *audience)
     request.audience = protobuf_string(audience);
     assert_ok(protobuf_pack(&request.base, TOKEN_MESSAGE_SIZE_MAX, &bytes));
     world.result[0] = '\0';
-    token_issuer_request(world.issuer, fixture_node(&world.core, node)->registration.id,
+    token_issuer_request(world.issuer, NULL, fixture_node(&world.core, node)->registration.id,
                          bytes_view(&bytes));
 }
 

@@ -163,6 +163,36 @@ static void settle_with_tokens(bool counts_unknown, enum health_finding finding)
     measure_as(0, &world.order, finding, 1);
 }
 
+static uint64_t world_clock_ms(void)
+{
+    return world.now_ms;
+}
+
+static bool covers_boot(uint64_t since_reset_ms)
+{
+    world.leader.reconciler->context->clock_ms = world_clock_ms;
+    return health_checks_cover_boot(world.leader.reconciler->health, &vm()->id, since_reset_ms);
+}
+
+TEST(for_tokens_a_reset_causes_one_check_which_has_to_begin_after_it)
+{
+    settle_with_tokens(false, FOUND_COUNT);
+    assert_int_equal(orders_after(5000), 0);
+    assert_true(covers_boot(6000));
+    assert_int_equal(orders_after(SOON_MS), 0);
+
+    assert_false(covers_boot(1000));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    /* The guest is reset again while that check is open. */
+    world.now_ms += 1000;
+    measure();
+    assert_false(covers_boot(500));
+    assert_int_equal(orders_after(SOON_MS), 1);
+    measure();
+    assert_true(covers_boot(500 + SOON_MS));
+    assert_int_equal(orders_after(5000), 0);
+}
+
 TEST(for_tokens_an_unknown_verdict_is_retried_soon_but_not_for_ever)
 {
     settle_with_tokens(false, FOUND_NO_REGISTERS);
