@@ -86,6 +86,9 @@ enum exit_code share_show_log(struct share_call *call)
     (void)signal(SIGPIPE, SIG_DFL);
     entries_print(call, file, path.text);
     result = ferror(file) ? client_fail_errno(&call->client, "read", path.text) : EXIT_DONE;
+    if (ftello(file) >= SHARE_LOG_DENIALS_SIZE_MAX) {
+        share_log_alert_incomplete(&call->state);
+    }
     (void)fclose(file);
     return result;
 }

@@ -30,6 +30,7 @@ struct share_answerer {
         struct digest vm, line;
     } denials[DENIAL_MEMORY_COUNT];
     unsigned next_denial;
+    bool is_losing_denials; /* The last ones could not be logged, and the user has been told. */
 };
 
 /* The exchange with one node. */
@@ -381,15 +382,27 @@ static enum exit_code release_make(const struct exchange *exchange, struct bytes
     return EXIT_DONE;
 }
 
-/* Anybody can make up a claim that is not genuine, so its denial is not logged. A denial that
- * cannot be logged is still sent, and must not hold up the releases. */
+/* A denial that cannot be logged is still sent, and must not hold up the releases. */
+static void denials_log(const struct exchange *exchange, const struct writer *lines)
+{
+    struct share_state silent = exchange->state;
+    bool is_lost;
+
+    silent.client = &(struct client_context){.quiet = true};
+    (void)share_manifests_keep(&silent, &exchange->manifests);
+    is_lost = share_log_append(&silent, lines, SHARE_LOG_DENIALS_SIZE_MAX) != EXIT_DONE;
+    if (is_lost && !exchange->answerer->is_losing_denials) {
+        share_log_alert_incomplete(&exchange->state);
+    }
+    exchange->answerer->is_losing_denials = is_lost;
+}
+
+/* Anybody can make up a claim that is not genuine, so its denial is not logged. */
 static void decisions_record(const struct exchange *exchange, bool has_release,
                              struct share_outcome *outcome)
 {
     OWN(writer) struct writer lines = writer_new(LINES_SIZE_MAX);
-    struct share_state silent = exchange->state;
 
-    silent.client = &(struct client_context){.quiet = true};
     for (unsigned i = 0; i < exchange->vm_count; i++) {
         const struct share_log_entry entry = entry_of(exchange, &exchange->vms[i]);
 
@@ -412,8 +425,7 @@ static void decisions_record(const struct exchange *exchange, bool has_release,
         }
     }
     if (lines.size > 0) {
-        (void)share_manifests_keep(&silent, &exchange->manifests);
-        (void)share_log_append(&silent, &lines, SHARE_LOG_DENIALS_SIZE_MAX);
+        denials_log(exchange, &lines);
     }
 }
 

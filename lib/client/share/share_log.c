@@ -96,3 +96,11 @@ enum exit_code share_log_append(const struct share_state *state, const struct wr
     }
     return EXIT_DONE;
 }
+
+void share_log_alert_incomplete(const struct share_state *state)
+{
+    client_alert(state->client, "share-log-incomplete",
+                 "denials are not logged, because %s has reached %d MiB or cannot be written; move "
+                 "it elsewhere",
+                 share_state_path(state, "log", NULL).text, SHARE_LOG_DENIALS_SIZE_MAX >> 20);
+}

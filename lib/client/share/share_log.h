@@ -42,6 +42,8 @@ bool share_log_parse(char *line, const char *ret_fields[SHARE_LOG_FIELD_COUNT]);
 /* Fails if the log has reached `size_max`. */
 enum exit_code share_log_append(const struct share_state *state, const struct writer *lines,
                                 size_t size_max);
+/* Tells the user that denials are no longer logged. */
+void share_log_alert_incomplete(const struct share_state *state);
 
 /* Replaces every byte that is not printable ASCII, and returns the text. */
 char *share_text_clean(char *text);

@@ -230,6 +230,15 @@ manifest_next() {
     [ "$(entries replayed '.event + " " + .reason')" = "denied policy-outdated" ]
 
     service_stop
+    mv "$state/log" short.log
+    truncate -s 64M "$state/log"
+    service_start
+    said "denials are not logged"
+    run -0 share_tool log
+    [[ $output == *"denials are not logged"* ]]
+    mv short.log "$state/log"
+
+    service_stop
     rm "$state/policies/$id"
     cp "$seen" seen
     sed -i -E 's/[0-9]+$/99/' "$seen"
