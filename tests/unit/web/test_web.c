@@ -68,14 +68,14 @@ TEST(hostile_text_in_any_field_stays_text)
     }
 }
 
-TEST(a_label_stays_text)
+TEST(a_label_stays_text_and_is_hidden_if_it_is_not_authentic)
 {
     static const struct vm_labels labels = {1, {{"a", "<x>\"&"}}};
     static const struct digest id = {{1}};
     OWN(web_sample) struct web_sample sample = {0};
     OWN(private_key) struct private_key *key = NULL;
     OWN(bytes) struct bytes document = {0};
-    OWN(writer) struct writer page = {0};
+    OWN(writer) struct writer page = {0}, doubted = {0};
 
     assert_ok(private_key_derive_p256(view_string("keying material for an owner's key"), &key));
     assert_ok(signed_labels_make(&id, &id, 1, &labels, key, &document));
@@ -83,6 +83,10 @@ TEST(a_label_stays_text)
     sample.snapshot.vms->vms[0]->signed_labels = protobuf_data(bytes_view(&document));
     render(&page, &sample, (struct page_query){"", "", ""});
     assert_true(has(&page, "a=&#60;x&#62;&#34;&#38;"));
+
+    sample.verification.has_bad_labels = true;
+    render(&doubted, &sample, (struct page_query){"", "", ""});
+    assert_true(has(&doubted, "not authentic") && !has(&doubted, "a=&#60;"));
 }
 
 TEST(a_name_that_a_shell_would_interpret_is_in_no_command)
