@@ -242,6 +242,27 @@ static void absent_settings_note(const struct cli *cli)
     }
 }
 
+/* Without its requirements, a rescued VM could run on nodes that its owner had excluded. */
+static enum exit_code rescued_policy_confirm(const struct cli *cli)
+{
+    static const char fact[] = "this backup is from a rescue, so it lacks the VM's policy, "
+                               "networks and firewall rules";
+
+    if (option_is_set(cli, "policy") || option_is_set(cli, "require") ||
+        option_is_set(cli, "default-policy")) {
+        return EXIT_DONE;
+    }
+    if (setting_has_join_defaults(cli)) {
+        return client_fail(&cli->client, EXIT_USAGE,
+                           "repeat the VM's --policy or --require, or pass --default-policy if it "
+                           "had no requirements",
+                           "%s", fact);
+    }
+    client_alert(&cli->client, "setting-not-carried", "%s; any former --require does not apply",
+                 fact);
+    return EXIT_DONE;
+}
+
 enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
                                 const char *directory, const char *copy_name)
 {
@@ -255,6 +276,9 @@ enum exit_code vm_launch_backup(struct cli *cli, struct client_session *session,
 
     CLI_TRY(launch_source_open(&cli->client, directory, &source));
     if (!copy_name && !option_is_set(cli, "again")) {
+        if (source.info.description.flags & BACKUP_IS_RESCUE) {
+            CLI_TRY(rescued_policy_confirm(cli));
+        }
         absent_settings_note(cli);
     }
     (void)snprintf(source.spec.settings.name, sizeof source.spec.settings.name, "%s",
@@ -319,6 +343,10 @@ static const struct option_spec image_options[] = {
     {"no-ssh-key", 0, NULL, "give the VM no SSH key, even in a context from `join`"},
     {"no-migrate", 0, NULL, "do not allow migration, even in a context from `join`"},
 };
+static const struct option_spec import_options[] = {
+    {"default-policy", 0, NULL,
+     "accept that a backup from `vm rescue` lacks the VM's policy, even in a context from `join`"},
+};
 static const struct option_spec copy_options[] = {
     {"out", 0, "DIR",
      "the directory to create; without an image store, nodes must be able to read it (default: "
@@ -343,8 +371,8 @@ static const struct option_spec carry_option = {
 enum { ROW_OPTION_COUNT_MAX = 2 * VM_FIELD_COUNT_MAX };
 #define ROOM_WITH(own) (ROW_OPTION_COUNT_MAX + ARRAY_SIZE(shared_options) + ARRAY_SIZE(own) + 1)
 struct option_spec vm_launch_options[ROOM_WITH(run_options) + ARRAY_SIZE(image_options)],
-    vm_import_options[ROOM_WITH(run_options)], vm_copy_options[ROOM_WITH(copy_options)],
-    vm_restore_options[ROOM_WITH(restore_options)];
+    vm_import_options[ROOM_WITH(run_options) + ARRAY_SIZE(import_options)],
+    vm_copy_options[ROOM_WITH(copy_options)], vm_restore_options[ROOM_WITH(restore_options)];
 
 /* Returns the end of what it has written. `path` is 0 for a launch from an image. */
 static struct option_spec *options_derive(struct option_spec *next, unsigned path)
@@ -370,7 +398,9 @@ __attribute__((constructor)) static void option_tables_fill(void)
 {
     memcpy(mempcpy(options_derive(vm_launch_options, 0), image_options, sizeof image_options),
            run_options, sizeof run_options);
-    memcpy(options_derive(vm_import_options, VM_PATH_IMPORT), run_options, sizeof run_options);
+    memcpy(mempcpy(options_derive(vm_import_options, VM_PATH_IMPORT), import_options,
+                   sizeof import_options),
+           run_options, sizeof run_options);
     (void)options_derive(mempcpy(vm_copy_options, copy_options, sizeof copy_options), VM_PATH_COPY);
     (void)options_derive(mempcpy(vm_restore_options, restore_options, sizeof restore_options),
                          VM_PATH_COPY);

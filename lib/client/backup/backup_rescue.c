@@ -147,6 +147,6 @@ enum exit_code backup_rescue(const struct client_context *client,
                 "every block is authentic, but nothing proves that these files were the latest");
     client_note(client,
                 "the backup has the default policy, no network, and the image's memory and CPUs: "
-                "pass the options that you need to `tccpctl vm import`");
+                "give `tccpctl vm import` the VM's options again, or --default-policy");
     return EXIT_DONE;
 }

@@ -236,6 +236,20 @@ follow() {
     guest_says web 'data holds <precious-data>'
 }
 
+@test "the import of a rescue asks for the VM's policy in a context from join, and warns in others" {
+    local import=(vm import "$perimeter/desk/backup" --name again --dry-run)
+
+    run -0 customer "${import[@]}"
+    [[ $output == *"lacks the VM's policy"* ]]
+    tccpctl+=(TCCP_DEFAULTS=0.5)
+    run -64 customer "${import[@]}"
+    [[ $output == *"lacks the VM's policy"*--default-policy* ]]
+    run -0 customer "${import[@]}" --default-policy
+    [[ $output != *"lacks the VM's policy"* ]]
+    run -1 customer "${import[@]}" --require zone=nowhere
+    [[ $output == *"no node could run"* && $output != *"lacks the VM's policy"* ]]
+}
+
 @test "a running VM is exported for another perimeter, as the manual says" {
     local new_perimeter
 
