@@ -183,7 +183,9 @@ enum exit_code share_approve(struct share_call *call)
                               : "Approve this manifest, and use only approved ones from now on"));
     }
     CLIENT_TRY(share_manifests_approve(&call->state, &manifests));
-    (void)printf("Approved manifest %" PRIu64 ". A later one will need your approval too.\n",
+    (void)printf("Approved manifest %" PRIu64 ". A later one will need your approval too.\n"
+                 "That binds only this machine. `tccpctl` releases shares as well, so pin every "
+                 "machine from\nwhich an administrator works.\n",
                  manifest->version);
     return EXIT_DONE;
 }

@@ -155,6 +155,15 @@ static enum exit_code rekey_perform(const struct cli *cli, struct rekey *rekey)
          "%s has new keys; to drop a former administrator's SSH key, see --ssh-key in "
          "`tccpctl vm policy set --help`",
          rekey->successor.name);
+    if (*rekey->old.settings.policy.private_network &&
+        guest_setup_has_share(rekey->old.request.guest)) {
+        client_alert(
+            &cli->client, "network-key-kept",
+            "a former administrator still knows the key of the private network %s: rekey "
+            "all its members, and then move them to an unused network with `tccpctl vm policy set "
+            "VM --private NAME`",
+            rekey->old.settings.policy.private_network);
+    }
     return EXIT_DONE;
 }
 

@@ -185,7 +185,8 @@ page_has() {
     is_long
     run -1 customer vm rekey db --no-share --yes
     [[ $output == *"vm policy set db --private none"* ]]
-    customer vm rekey db --yes --grace 1s
+    run -0 customer vm rekey db --yes --grace 1s -q
+    [[ $output == *"still knows the key of the private network"* ]]
     has_key "$(<acme.key)" db
 }
 

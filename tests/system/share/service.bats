@@ -318,6 +318,7 @@ manifest_next() {
     denied updated "tccp-share approve"
 
     run -0 share_tool approve --yes
+    [[ $output == *"binds only this machine"* ]]
     [[ $output == *"+ reference $(digest new.policy.set)"* && $output != *"node n1"* ]]
     service_restart
     guest_runs updated n2
