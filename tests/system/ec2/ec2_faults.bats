@@ -230,6 +230,28 @@ proof_has_failed() {
     [ $has_waited = yes ]
 }
 
+@test "a revoked rule does not wait for a volume that is being attached" {
+    local rule=(GroupName=default IpProtocol=tcp FromPort=82 ToPort=82 CidrIp=10.9.0.0/24)
+    local id volume agent requests=() is_stored=no
+
+    id=$(instance_run blank) volume=$(get volumeId CreateVolume Size=1)
+    becomes "$id" running
+    api AuthorizeSecurityGroupIngress "${rule[@]}"
+    agent=$(pgrep -P "$(process_pid "$(perimeter_json .node vm get "$id")")" -x nodeagent)
+    kill -STOP "$agent"
+    api AttachVolume "VolumeId=$volume" "InstanceId=$id" Device=/dev/sdf >/dev/null 3>&- &
+    requests+=($!)
+    if wait_until 10 vm_has "$id" '.second_disks | length == 1'; then
+        api RevokeSecurityGroupIngress "${rule[@]}" >/dev/null 3>&- &
+        requests+=($!)
+        wait_until 10 vm_has "$id" '.allow == "none"' && is_stored=yes
+    fi
+    kill -CONT "$agent"
+    [ $is_stored = yes ]
+    wait "${requests[0]}"
+    wait "${requests[1]}"
+}
+
 @test "a VM that its policy holds is neither started nor stopped" {
     local id node
 
