@@ -16,7 +16,7 @@ play() {
     local disk
 
     disk=$(outside "$TOP_SRCDIR/guest/build-cloud-image" --for-tests "$TOP_BUILDDIR/tests/guest/cloud")
-    cp "$TOP_SRCDIR"/ansible/examples/* site
+    cp -r "$TOP_SRCDIR"/ansible/examples/* site
     cd site
     mkdir inventory
     ssh-keygen -q -t ed25519 -N '' -f id_ed25519
