@@ -152,7 +152,7 @@ static void assert_is_row_or_of_one_run(const char *place, const char *name)
     static const char of_one_run[] =
         /* Which image or backup is used, and how it is made, read and trusted. */
         " image checksum format firmware cpu machine key-file signed-by location leave-out out "
-        "snapshot complete allow-incomplete from launched-by "
+        "snapshot complete allow-incomplete default-policy from launched-by "
         /* How the request is made. For needs-strict, `vm apply` checks a running VM's proof. */
         "again dry-run node validity allow-ordinary-hosts needs-strict carry replace in-place "
         /* Which VM a file means, and whether the run leaves it running. */
