@@ -145,6 +145,9 @@ void owner_acts(struct world *world, struct replica *replica, const struct vm *v
         command = about(disk, suspension_is_saved(vm) ? COMMAND_VM_STOP_REQUESTED
                                                       : COMMAND_DISK_ACCEPTED);
         command.vm.found = disk->found;
+    } else if (suspension_is_saved(vm) && TAKE(world->memory_misfits[world_vm_number(&vm->id)])) {
+        /* A data disk was turned back, so the VM can only boot. Its owner has to decide that. */
+        command.kind = COMMAND_VM_STOP_REQUESTED;
     } else if (node && !world_chance(world, 10)) {
         command.kind = COMMAND_RESTART_AUTHORIZED;
         registry_rest_on_node(node, &command.rests);

@@ -71,6 +71,7 @@ void memory_load(struct world *world, const struct message *order)
             world_fail(world, "VM %u has lost its saved memory, although its disks opened",
                        order->vm);
         }
+        world->memory_misfits[order->vm] |= is_turned_back;
         copy_end(copy, STOP_FAILED, 0);
     }
 }

@@ -354,6 +354,7 @@ struct world {
     struct folder folders[DISK_MAX][HOST_COUNT + 1]; /* the last one is the shared one */
     bool is_turned_back[DISK_MAX];                   /* and not opened since */
     uint32_t write_count;
+    bool memory_misfits[VM_MAX]; /* A resume has failed for that, and its owner has yet to act. */
     uint64_t run_counts[VM_MAX]; /* how often a copy has begun to run */
     uint64_t keys;               /* numbers of trusted keys and nonces given so far */
     unsigned vm_count;
