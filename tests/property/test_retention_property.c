@@ -145,7 +145,9 @@ static void periods_mark(const struct run *run, unsigned period, bool *wanted)
     }
 }
 
-static void calendar_check(const struct run *run)
+/* Returns false if the list has no room for what the calendar wants. That takes long pauses: a
+ * period without a full backup keeps a whole chain (docs/known-problems.md). */
+static bool calendar_check(const struct run *run)
 {
     bool wanted[STEP_COUNT + 1] = {false};
     unsigned count = 0;
@@ -158,10 +160,11 @@ static void calendar_check(const struct run *run)
         wanted[number - 1] |= wanted[number] && !run->made[number].is_full;
         count += wanted[number];
     }
-    CHECK(run->backups.kept_count == count);
-    for (unsigned i = 0; i < count; i++) {
+    CHECK(run->backups.kept_count == count || count >= CORE_BACKUP_COUNT_MAX);
+    for (unsigned i = 0; i < run->backups.kept_count; i++) {
         CHECK(wanted[run->backups.kept[i].time_s]);
     }
+    return count < CORE_BACKUP_COUNT_MAX;
 }
 
 static void honest_play(struct run *run)
@@ -178,7 +181,9 @@ static void honest_play(struct run *run)
         time_pass(run, is_requested ? draw(run, wait_s) : wait_s);
         time_pass(run, draw(run, 50) == 0 ? draw(run, 40 * DAY_S) : 0);
         back_up(run, is_requested, true);
-        calendar_check(run);
+        if (!calendar_check(run)) {
+            return;
+        }
     }
 }
 
@@ -244,7 +249,8 @@ static void dailies_play(struct run *run)
         *now = (struct moment){now->date_s + date_step_s, now->steady_s + step_s};
         back_up(run, false, true);
     }
-    CHECK(backups->kept[0].began.steady_s + 8 * DAY_S <= now->steady_s);
+    /* The newest expired one is nine days old, and a slow date can leave a gap of two days. */
+    CHECK(backups->kept[0].began.steady_s + 7 * DAY_S <= now->steady_s);
     CHECK(backups->kept_count <= 41);
     for (unsigned i = 1; i < backups->kept_count; i++) {
         CHECK(backups->kept[i].began.steady_s <= backups->kept[i - 1].began.steady_s + 2 * DAY_S);

@@ -143,8 +143,9 @@ static void bases_keep(struct decision *decision)
     }
 }
 
-/* A valid plan fits by itself, but damaged and spared backups come on top. The oldest chain then
- * gives way, unless it has the newest good backup. */
+/* A valid plan fits by itself, but damaged and spared backups come on top, and so do the chains of
+ * periods in which the VM was mostly off. The oldest chain then gives way, unless it has the newest
+ * good backup. */
 static void room_make(struct decision *decision)
 {
     unsigned good = decision->count, first = 0;
