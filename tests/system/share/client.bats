@@ -137,7 +137,7 @@ page_has() {
     customer vm copy vault copied --leave-out secret --no-wait
     disk=$(customer_json .vm vm get vault)
     customer vm rescue "$(find shared -maxdepth 2 -type d -name "$disk")" --image image --out rescued
-    customer vm import rescued --name rescued --no-wait
+    customer vm import rescued --name rescued --default-policy --no-wait
     for name in imported copied rescued; do
         has_share $name
         [ "$(service_of $name)" = "$service" ]
