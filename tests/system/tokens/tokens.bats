@@ -440,10 +440,11 @@ kubernetes_user() {
     is_checked_after suspend_and_resume
 }
 
-# The guest reboots by itself, and its new kernel is hooked before it asks for a token.
+# The new kernel is hooked before the guest asks for a token.
 @test "a healthy verdict from before a reboot yields no token" {
     only_with_all
-    in_guest 'touch /run/first-boot; (sleep 1; reboot -f) >/dev/null 2>&1 &'
+    in_guest 'touch /run/first-boot'
+    customer vm reboot web --wait --timeout 120s
     eventually 120 n1 n2 -- in_guest 'test ! -e /run/first-boot'
     is_checked_after true
 }

@@ -3,6 +3,7 @@
 #include "tests/support/transport/loop.h"
 
 #include "lib/protocol/token/token_line.h"
+#include "lib/transport/timer.h"
 #include "nodeagent/health/token_port.h"
 
 #include <stdio.h>
@@ -20,6 +21,7 @@ static struct {
     int guest;
     bool has_request;
     unsigned request_count;
+    uint64_t since_reset_ms;
     char request[TOKEN_LINE_LENGTH_MAX];
 } world;
 
@@ -31,6 +33,7 @@ static enum status on_send(UNUSED void *argument, Tccp__NodeMessageKind kind, st
     assert_memory_equal(request->vm.data, vm.bytes, sizeof vm.bytes);
     (void)snprintf(world.request, sizeof world.request, "%s|%s|%s", request->id, request->audience,
                    request->nonce);
+    world.since_reset_ms = request->since_reset_ms;
     world.has_request = true;
     world.request_count++;
     tccp__token_request__free_unpacked(request, NULL);
@@ -95,6 +98,25 @@ TEST(only_the_last_request_counts_and_it_may_arrive_in_parts)
     assert_string_equal(next_request(), "2|vault|");
     assert_true(guest_writes("b 12345678\r\n"));
     assert_string_equal(next_request(), "3|https://a/b|12345678");
+}
+
+TEST(a_request_says_how_long_ago_the_guest_was_reset)
+{
+    const uint64_t opened_ms = time_boot_ms();
+    uint64_t reset_ms;
+
+    /* The port's pace lets time pass. */
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(guest_writes("1 vault\n"));
+        (void)next_request();
+        assert_true(world.since_reset_ms > 0);
+    }
+    reset_ms = time_boot_ms();
+    assert_true(reset_ms > opened_ms + 1);
+    token_port_note_reset(world.port);
+    assert_true(guest_writes("2 vault\n"));
+    (void)next_request();
+    assert_in_range(world.since_reset_ms, 1, time_boot_ms() - reset_ms + 1);
 }
 
 TEST(a_flood_is_relayed_at_the_pace)

@@ -8,6 +8,7 @@
 #include "lib/transport/timer.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/vm/suspension.h"
+#include "tcd/reconcile/reconciler.h"
 #include "tcd/reconcile/token/token_issuer.h"
 #include "tcd/reconcile/token/token_rules.h"
 
@@ -23,6 +24,7 @@ static struct {
     struct token_issuer *issuer;
     replica_done barrier;
     unsigned token_count;
+    uint64_t since_reset_ms; /* in the next requests; 0, as from an agent of 0.4 */
     char result[32], claims[TOKEN_MESSAGE_SIZE_MAX];
 } world;
 
@@ -157,10 +159,11 @@ static void request_send(unsigned node, unsigned vm, const char *audience)
     request.vm = protobuf_data(digest_view(&fixture_vm(&world.core, vm)->id));
     request.id = protobuf_string("1");
     request.audience = protobuf_string(audience);
+    request.since_reset_ms = world.since_reset_ms;
     assert_ok(protobuf_pack(&request.base, TOKEN_MESSAGE_SIZE_MAX, &bytes));
     world.result[0] = '\0';
-    token_issuer_request(world.issuer, NULL, fixture_node(&world.core, node)->registration.id,
-                         bytes_view(&bytes));
+    token_issuer_request(world.issuer, world.leader.reconciler->health,
+                         fixture_node(&world.core, node)->registration.id, bytes_view(&bytes));
 }
 
 static const char *ask(unsigned node, unsigned vm)
@@ -189,6 +192,16 @@ TEST(no_token_unless_every_named_property_is_healthy)
     judge(VM, PROPERTY_RUNTIME, VERDICT_UNHEALTHY);
     assert_string_equal(ask(0, VM), "unhealthy");
     judge_healthy(VM);
+    assert_string_equal(ask(0, VM), "ok");
+}
+
+TEST(a_verdict_on_the_kernel_from_before_a_reset_yields_no_token)
+{
+    struct vm *vm = editable(fixture_vm(&world.core, VM));
+
+    world.since_reset_ms = 1;
+    assert_string_equal(ask(0, VM), "not-checked");
+    vm->policy.health.token_needs = 1U << PROPERTY_STARTUP;
     assert_string_equal(ask(0, VM), "ok");
 }
 
