@@ -1,5 +1,6 @@
 #include "nodeagent/launcher/sandbox.h"
 
+#include "lib/base/descriptor.h"
 #include "nodeagent/launcher/firmware.h"
 
 #include <errno.h>
@@ -17,11 +18,13 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum {
     SAFE_FD_MIN =
         100, /* above all QEMU_FD_...: descriptors are parked there while they are moved */
+    LAUNCHER_FD = QEMU_FD_END, /* the launcher's pidfd, until exec() */
     OPEN_FILES_MAX = 1024,
     CAPABILITY_MAX = 63,
     EXIT_BEFORE_EXEC = 127,
@@ -118,16 +121,32 @@ static const char *enter_root(const struct sandbox *sandbox, const char *program
     return NULL;
 }
 
-const char *sandbox_end_with_launcher(int fd)
+pid_t sandbox_fork(unsigned long namespaces, int *ret_pidfd)
 {
-    struct pollfd other_end = {.fd = fd};
+    OWN(fd) int launcher = (int)syscall(SYS_pidfd_open, getpid(), 0);
+    const long pid =
+        launcher < 0 ? -1
+                     : syscall(SYS_clone, namespaces | CLONE_PIDFD | SIGCHLD, 0, ret_pidfd, 0, 0);
+
+    if (pid == 0) {
+        *ret_pidfd = fd_take(&launcher);
+    }
+    return (pid_t)pid;
+}
+
+/* getppid() is always 0 in a new PID namespace. An open pipe would prove nothing either, because
+ * any child that the launcher has just forked holds its end too. */
+const char *sandbox_end_with_launcher(int launcher)
+{
+    struct pollfd ended = {.fd = launcher, .events = POLLIN};
 
     if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) {
         return "parent death signal";
     }
-    /* A dying process closes its descriptors before it sends that signal: one that died too early
-     * for the signal has closed its end by now. */
-    return poll(&other_end, 1, 0) != 0 ? "launcher is gone" : NULL;
+    /* The kernel sends that signal and marks the launcher as ended under one lock. This call waits
+     * for that lock, so a launcher that died too early for the signal shows as ended after it. */
+    (void)waitpid(-1, NULL, WNOHANG);
+    return poll(&ended, 1, 0) != 0 ? "launcher is gone" : NULL;
 }
 
 const char *sandbox_bound_capabilities(uint64_t kept)
@@ -171,8 +190,10 @@ static const char *set_limits(void)
 }
 
 /* Puts every descriptor under its number, closes all others. */
-static const char *arrange_descriptors(const struct qemu_descriptors *descriptors, int output)
+static const char *arrange_descriptors(const struct qemu_descriptors *descriptors, int output,
+                                       int launcher)
 {
+    const int parked_launcher = fcntl(launcher, F_DUPFD, SAFE_FD_MIN);
     int parked[QEMU_FD_END];
 
     for (int i = 0; i < QEMU_FD_END; i++) {
@@ -189,7 +210,10 @@ static const char *arrange_descriptors(const struct qemu_descriptors *descriptor
             return "descriptors";
         }
     }
-    return syscall(SYS_close_range, QEMU_FD_END, ~0U, 0) != 0 ? "close_range" : NULL;
+    if (dup3(parked_launcher, LAUNCHER_FD, O_CLOEXEC) < 0) {
+        return "descriptors";
+    }
+    return syscall(SYS_close_range, LAUNCHER_FD + 1, ~0U, 0) != 0 ? "close_range" : NULL;
 }
 
 static const char *confine(const struct sandbox *sandbox, const char *program)
@@ -213,7 +237,8 @@ static const char *confine(const struct sandbox *sandbox, const char *program)
 
 /* All that comes before exec(). qemu: its program; NULL for a helper. */
 static const char *child_prepare(const struct sandbox *sandbox, const char *qemu,
-                                 const struct qemu_descriptors *descriptors, int output)
+                                 const struct qemu_descriptors *descriptors, int output,
+                                 int launcher)
 {
     const char *failed;
     sigset_t none;
@@ -222,7 +247,7 @@ static const char *child_prepare(const struct sandbox *sandbox, const char *qemu
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     /* The new root is root's, and QEMU's user has to get through its folders: to /dev/kvm. */
     (void)umask(022);
-    if ((failed = arrange_descriptors(descriptors, output)) || (failed = set_limits()) ||
+    if ((failed = arrange_descriptors(descriptors, output, launcher)) || (failed = set_limits()) ||
         (failed = firmware_add_flash(sandbox->qemu, &sandbox->board)) ||
         (failed = confine(sandbox, qemu))) {
         return failed;
@@ -234,7 +259,7 @@ static const char *child_prepare(const struct sandbox *sandbox, const char *qemu
         return "no_new_privs";
     }
     (void)umask(077);
-    return sandbox_end_with_launcher(qemu ? STDERR_FILENO : SANDBOX_FD_CONTROL);
+    return sandbox_end_with_launcher(LAUNCHER_FD);
 }
 
 _Noreturn static void child_fail(const char *step)
@@ -243,14 +268,8 @@ _Noreturn static void child_fail(const char *step)
     _exit(EXIT_BEFORE_EXEC);
 }
 
-/* fork() with namespaces and a pidfd. The launcher has one thread. */
-static long child_fork(int *ret_pidfd)
-{
-    const unsigned long namespaces =
-        CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWPID;
-
-    return syscall(SYS_clone, namespaces | CLONE_PIDFD | SIGCHLD, 0, ret_pidfd, 0, 0);
-}
+static const unsigned long own_namespaces =
+    CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWPID;
 
 enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_command *command,
                           const struct qemu_descriptors *descriptors,
@@ -258,14 +277,15 @@ enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_comma
 {
     static char *const environment[] = {NULL};
     int output[2], pidfd = -1;
-    long pid;
+    pid_t pid;
 
     if (pipe2(output, O_CLOEXEC | O_NONBLOCK) != 0) {
         return STATUS_IO;
     }
-    pid = child_fork(&pidfd);
+    pid = sandbox_fork(own_namespaces, &pidfd);
     if (pid == 0) {
-        const char *failed = child_prepare(sandbox, command->arguments[0], descriptors, output[1]);
+        const char *failed =
+            child_prepare(sandbox, command->arguments[0], descriptors, output[1], pidfd);
 
         if (!failed) {
             (void)execve(command->arguments[0], command->arguments, environment);
@@ -277,19 +297,19 @@ enum status sandbox_start(const struct sandbox *sandbox, const struct qemu_comma
         (void)close(output[0]);
         return STATUS_IO;
     }
-    *ret_process = (struct qemu_process){(pid_t)pid, pidfd, output[0]};
+    *ret_process = (struct qemu_process){pid, pidfd, output[0]};
     return STATUS_OK;
 }
 
 _Noreturn static void helper_run(const struct sandbox *sandbox, const char *const *arguments,
-                                 const struct qemu_descriptors *descriptors)
+                                 const struct qemu_descriptors *descriptors, int launcher)
 {
     const char *journal = getenv("JOURNAL_STREAM"), *failed;
     char variable[64];
 
     /* By that it knows how to write its lines. */
     (void)snprintf(variable, sizeof variable, "JOURNAL_STREAM=%s", journal ? journal : "");
-    failed = child_prepare(sandbox, NULL, descriptors, STDERR_FILENO);
+    failed = child_prepare(sandbox, NULL, descriptors, STDERR_FILENO, launcher);
     if (!failed && fcntl(SANDBOX_FD_PROGRAM, F_SETFD, FD_CLOEXEC) == 0) {
         /* It takes the arguments without const, and changes nothing. */
         (void)fexecve(SANDBOX_FD_PROGRAM, (char *const *)(uintptr_t)arguments,
@@ -303,14 +323,14 @@ enum status sandbox_start_helper(const struct sandbox *sandbox, const char *cons
                                  struct qemu_process *ret_process)
 {
     int pidfd = -1;
-    const long pid = child_fork(&pidfd);
+    const pid_t pid = sandbox_fork(own_namespaces, &pidfd);
 
     if (pid == 0) {
-        helper_run(sandbox, arguments, descriptors);
+        helper_run(sandbox, arguments, descriptors, pidfd);
     }
     if (pid < 0) {
         return STATUS_IO;
     }
-    *ret_process = (struct qemu_process){(pid_t)pid, pidfd, -1};
+    *ret_process = (struct qemu_process){pid, pidfd, -1};
     return STATUS_OK;
 }

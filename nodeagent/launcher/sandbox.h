@@ -55,12 +55,16 @@ WARN_UNUSED enum status sandbox_start_helper(const struct sandbox *sandbox,
                                              const struct qemu_descriptors *descriptors,
                                              struct qemu_process *ret_process);
 
+/* Like fork(), with these CLONE_NEW flags. The launcher and the child each get the other's pidfd.
+ * The launcher has one thread. */
+pid_t sandbox_fork(unsigned long namespaces, int *ret_pidfd);
+
 /*
  * For a child of the launcher, before it becomes QEMU or the agent: from here on it ends with the
- * launcher, also if the launcher has ended already. Of what `fd` is joined to, only the launcher
- * holds the other end. Returns the name of the step that failed, NULL on success.
+ * launcher, also if the launcher has ended already. `launcher` is the pidfd from sandbox_fork().
+ * Returns the name of the step that failed, NULL on success.
  */
-const char *sandbox_end_with_launcher(int fd);
+const char *sandbox_end_with_launcher(int launcher);
 
 /* After exec() root has no capabilities but these: bit n is the capability n. */
 const char *sandbox_bound_capabilities(uint64_t kept);

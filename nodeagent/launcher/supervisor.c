@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/capability.h>
-#include <linux/sched.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -22,7 +21,14 @@
 #include <unistd.h>
 
 /* A child gets its descriptors under fixed numbers; on their way there they stay clear of them. */
-enum { CHANNEL_FD = 3, CONFIG_FD = 4, PORT_FD = 5, ASIDE_FD = 16, EXIT_BEFORE_EXEC = 127 };
+enum {
+    CHANNEL_FD = 3,
+    CONFIG_FD = 4,
+    PORT_FD = 5,
+    LAUNCHER_FD = 6,
+    ASIDE_FD = 16,
+    EXIT_BEFORE_EXEC = 127
+};
 
 /* Taps, filters and announcements; and what it takes to give up root and the rest. */
 static const uint64_t port_capabilities = 1U << CAP_NET_ADMIN | 1U << CAP_NET_RAW |
@@ -40,16 +46,18 @@ void child_init(struct child *child, const struct child_settings *settings, int 
     };
 }
 
-/* Only the two sockets and the standard three remain. */
-static const char *arrange_descriptors(const struct child *child, int end)
+/* Only the two sockets and the standard three remain, and the launcher's pidfd until exec(). */
+static const char *arrange_descriptors(const struct child *child, int end, int launcher)
 {
     const int port = child->port_fd < 0 ? -1 : fcntl(child->port_fd, F_DUPFD_CLOEXEC, ASIDE_FD);
 
     end = fcntl(end, F_DUPFD_CLOEXEC, ASIDE_FD);
-    (void)syscall(SYS_close_range, CHANNEL_FD, PORT_FD, 0);
+    launcher = fcntl(launcher, F_DUPFD_CLOEXEC, ASIDE_FD);
+    (void)syscall(SYS_close_range, CHANNEL_FD, LAUNCHER_FD, 0);
     return dup3(end, CHANNEL_FD, child->settings->is_port ? O_CLOEXEC : 0) < 0 ||
                    (child->port_fd >= 0 && dup2(port, PORT_FD) < 0) ||
-                   syscall(SYS_close_range, PORT_FD + 1, ~0U, 0) != 0
+                   dup3(launcher, LAUNCHER_FD, O_CLOEXEC) < 0 ||
+                   syscall(SYS_close_range, LAUNCHER_FD + 1, ~0U, 0) != 0
                ? "descriptors"
                : NULL;
 }
@@ -118,7 +126,7 @@ static const char *arrange_environment(const struct child *child)
 }
 
 /* The name of the step that failed, or NULL. */
-static const char *child_prepare(const struct child *child, int end)
+static const char *child_prepare(const struct child *child, int end, int launcher)
 {
     const struct child_settings *settings = child->settings;
     const char *failed;
@@ -126,7 +134,8 @@ static const char *child_prepare(const struct child *child, int end)
     if (settings->network_fd >= 0 && setns(settings->network_fd, CLONE_NEWNET) != 0) {
         return "network namespace";
     }
-    if ((failed = arrange_descriptors(child, end)) || (failed = arrange_environment(child)) ||
+    if ((failed = arrange_descriptors(child, end, launcher)) ||
+        (failed = arrange_environment(child)) ||
         (settings->config_path && (failed = arrange_config(settings->config_path))) ||
         (settings->is_port && (failed = sandbox_bound_capabilities(port_capabilities))) ||
         (settings->changes_user &&
@@ -135,7 +144,7 @@ static const char *child_prepare(const struct child *child, int end)
         return failed;
     }
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ? "no_new_privs"
-                                                       : sandbox_end_with_launcher(CHANNEL_FD);
+                                                       : sandbox_end_with_launcher(LAUNCHER_FD);
 }
 
 void child_log_failure(const struct child *child, const char *step)
@@ -144,7 +153,7 @@ void child_log_failure(const struct child *child, const char *step)
               "step=\"%s\" error=\"%s\"", step, strerror(errno));
 }
 
-_Noreturn static void child_run(const struct child *child, int end)
+_Noreturn static void child_run(const struct child *child, int end, int launcher)
 {
     const struct child_settings *settings = child->settings;
     const char *failed;
@@ -153,7 +162,7 @@ _Noreturn static void child_run(const struct child *child, int end)
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)signal(SIGPIPE, SIG_DFL);
-    failed = child_prepare(child, end);
+    failed = child_prepare(child, end, launcher);
     if (!failed) {
         (void)execv(settings->arguments[0], settings->arguments);
         failed = settings->arguments[0];
@@ -165,20 +174,20 @@ _Noreturn static void child_run(const struct child *child, int end)
 enum status child_start(struct child *child, uint64_t now_ms)
 {
     int ends[2], pidfd = -1;
-    long pid;
+    pid_t pid;
 
     ASSERT(child->pidfd < 0 && child->channel < 0);
     TRY(channel_pair(ends));
-    pid = syscall(SYS_clone, CLONE_PIDFD | SIGCHLD, 0, &pidfd, 0, 0);
+    pid = sandbox_fork(0, &pidfd);
     if (pid == 0) {
-        child_run(child, ends[1]);
+        child_run(child, ends[1], pidfd);
     }
     (void)close(ends[1]);
     if (pid < 0) {
         (void)close(ends[0]);
         return STATUS_IO;
     }
-    child->pid = (pid_t)pid;
+    child->pid = pid;
     child->pidfd = pidfd;
     child->channel = ends[0];
     child->started_ms = now_ms;

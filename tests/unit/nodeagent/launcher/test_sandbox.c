@@ -70,23 +70,35 @@ TEST(its_user_reaches_devices_and_firmware_and_no_other_firmware)
     (void)close(process.output);
 }
 
-/* A launcher that starts a program, freezes it at once, and dies of a signal. */
+/* The sibling holds all of the launcher's descriptors, as any child does right after its fork. */
+struct orphans {
+    pid_t started, sibling;
+};
+
+/* A launcher that starts a program, freezes it at once, forks again, and dies of a signal. */
 _Noreturn static void launcher_run(int report)
 {
     struct qemu_process process;
 
     if (start("/usr/bin/sleep", "1000", NULL, &process) == STATUS_OK) {
+        struct orphans orphans = {.started = process.pid};
+
         (void)kill(process.pid, SIGSTOP);
-        (void)!write(report, &process.pid, sizeof process.pid);
+        orphans.sibling = fork();
+        while (orphans.sibling == 0) {
+            (void)pause();
+        }
+        (void)!write(report, &orphans, sizeof orphans);
         (void)raise(SIGKILL);
     }
     _exit(1);
 }
 
-static pid_t launcher_start_and_die(void)
+static struct orphans launcher_start_and_die(void)
 {
     int report[2], status;
-    pid_t launcher, started;
+    struct orphans orphans;
+    pid_t launcher;
 
     assert_int_equal(pipe(report), 0);
     launcher = fork();
@@ -96,11 +108,12 @@ static pid_t launcher_start_and_die(void)
         launcher_run(report[1]);
     }
     (void)close(report[1]);
-    assert_int_equal(read(report[0], &started, sizeof started), sizeof started);
+    assert_int_equal(read(report[0], &orphans, sizeof orphans), sizeof orphans);
     (void)close(report[0]);
     assert_int_equal(waitpid(launcher, &status, 0), launcher);
     assert_true(WIFSIGNALED(status));
-    return started;
+    assert_true(orphans.sibling > 0);
+    return orphans;
 }
 
 /* Orphans come to this process. */
@@ -121,14 +134,18 @@ TEST(a_qemu_that_was_frozen_before_it_began_does_not_outlive_its_launcher)
 
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), 0);
     for (unsigned i = 0; i < TRIES && early < 3; i++) {
-        pid_t started = launcher_start_and_die();
+        const struct orphans orphans = launcher_start_and_die();
+        bool has_ended;
 
-        if (has_not_become_another(started)) {
+        if (has_not_become_another(orphans.started)) {
             early++;
-            (void)kill(started, SIGCONT);
+            (void)kill(orphans.started, SIGCONT);
         }
-        if (!ends(started)) {
-            (void)kill(started, SIGKILL);
+        has_ended = ends(orphans.started);
+        (void)kill(orphans.sibling, SIGKILL);
+        assert_true(ends(orphans.sibling));
+        if (!has_ended) {
+            (void)kill(orphans.started, SIGKILL);
             fail_msg("it outlived its launcher");
         }
     }
