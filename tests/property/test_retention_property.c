@@ -76,7 +76,7 @@ static void back_up(struct run *run, bool is_requested, bool is_authenticated)
 
     run->made[number] = (struct kept_backup){
         .time_s = number,
-        .is_full = (number - 1) % backups->plan.full_every == 0,
+        .is_full = number == 1 || backup_retention_ends_chain(backups, now),
         .is_authenticated = is_authenticated,
     };
     backups->attempt = (struct backup_attempt){.began = now, .answers = is_requested};
@@ -107,23 +107,28 @@ static bool is_kept(const struct run *run, unsigned number)
     return false;
 }
 
+static void seed_play(uint64_t seed, void (*play)(struct run *run))
+{
+    struct run *run = calloc(1, sizeof *run);
+
+    assert_non_null(run);
+    run->seed = seed;
+    run->random = seed * 0x9e3779b97f4a7c15U + 1;
+    run->registry.level = LEVEL_LATEST;
+    run->registry.clock.now = (struct moment){1500000000 + draw(run, 3000000000), 1700000000};
+    plan_draw(run);
+    play(run);
+    free(run->backups.kept);
+    free(run->backups.expired);
+    free(run);
+}
+
 static void for_each_seed(void (*play)(struct run *run))
 {
     const uint64_t only = test_program.only_seed, count = repetitions(40, 5000);
 
     for (uint64_t seed = only ? only : 1; seed <= (only ? only : count); seed++) {
-        struct run *run = calloc(1, sizeof *run);
-
-        assert_non_null(run);
-        run->seed = seed;
-        run->random = seed * 0x9e3779b97f4a7c15U + 1;
-        run->registry.level = LEVEL_LATEST;
-        run->registry.clock.now = (struct moment){1500000000 + draw(run, 3000000000), 1700000000};
-        plan_draw(run);
-        play(run);
-        free(run->backups.kept);
-        free(run->backups.expired);
-        free(run);
+        seed_play(seed, play);
     }
 }
 
@@ -145,9 +150,7 @@ static void periods_mark(const struct run *run, unsigned period, bool *wanted)
     }
 }
 
-/* Returns false if the list has no room for what the calendar wants. That takes long pauses: a
- * period without a full backup keeps a whole chain (docs/known-problems.md). */
-static bool calendar_check(const struct run *run)
+static void calendar_check(const struct run *run)
 {
     bool wanted[STEP_COUNT + 1] = {false};
     unsigned count = 0;
@@ -160,16 +163,17 @@ static bool calendar_check(const struct run *run)
         wanted[number - 1] |= wanted[number] && !run->made[number].is_full;
         count += wanted[number];
     }
-    CHECK(run->backups.kept_count == count || count >= CORE_BACKUP_COUNT_MAX);
+    CHECK(run->backups.kept_count == count);
     for (unsigned i = 0; i < run->backups.kept_count; i++) {
         CHECK(wanted[run->backups.kept[i].time_s]);
     }
-    return count < CORE_BACKUP_COUNT_MAX;
 }
 
 static void honest_play(struct run *run)
 {
     const struct backup_plan *plan = &run->backups.plan;
+    /* These fit in any case, so no chain may end early. */
+    const bool has_short_chains = plan->keep <= 20 && plan->full_every <= 10;
 
     while (run->count < STEP_COUNT) {
         const uint64_t date_s = run->registry.clock.now.date_s;
@@ -181,15 +185,39 @@ static void honest_play(struct run *run)
         time_pass(run, is_requested ? draw(run, wait_s) : wait_s);
         time_pass(run, draw(run, 50) == 0 ? draw(run, 40 * DAY_S) : 0);
         back_up(run, is_requested, true);
-        if (!calendar_check(run)) {
-            return;
-        }
+        calendar_check(run);
+        CHECK(!has_short_chains ||
+              run->made[run->count].is_full == ((run->count - 1) % plan->full_every == 0));
     }
 }
 
 TEST(with_a_right_date_exactly_the_calendars_backups_and_their_bases_are_kept)
 {
     for_each_seed(honest_play);
+}
+
+/* The VM runs for less than a chain's time at the turn of every second month, and is off between.
+ */
+static void seasonal_play(struct run *run)
+{
+    run->backups.plan = (struct backup_plan){
+        .interval_s = HOUR_S, .keep = 1, .full_every = 100, .keep_periods = {0, 0, 24}};
+    for (int month = 0; run->count + 100 <= STEP_COUNT; month += 2) {
+        struct tm turn = {.tm_year = 200, .tm_mon = month, .tm_mday = 1};
+
+        run->registry.clock.now.date_s = (uint64_t)timegm(&turn) - 50 * HOUR_S;
+        run->registry.clock.now.steady_s = run->registry.clock.now.date_s;
+        for (unsigned hour = 0; hour < 100; hour++) {
+            back_up(run, false, true);
+            calendar_check(run);
+            time_pass(run, HOUR_S);
+        }
+    }
+}
+
+TEST(a_vm_that_is_mostly_off_keeps_all_its_months)
+{
+    seed_play(1, seasonal_play);
 }
 
 /* --- an operator who sets the date --- */

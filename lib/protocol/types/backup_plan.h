@@ -62,18 +62,25 @@ struct backup_plan {
     uint32_t keep_periods[BACKUP_PERIOD_COUNT]; /* one backup for each of so many */
 };
 
-/* About how many backups the plan keeps. A period without a full backup costs its increments. */
-static inline uint64_t backup_plan_size(const struct backup_plan *plan)
+/* How many increments the plan has in one period without a full backup. 0 if every period has one.
+ */
+static inline uint64_t backup_period_increments(const struct backup_plan *plan,
+                                                enum backup_period period)
 {
     static const uint64_t lengths_s[BACKUP_PERIOD_COUNT] = {86400, UINT64_C(7) * 86400,
                                                             UINT64_C(31) * 86400};
+    const bool has_full = (uint64_t)plan->interval_s * plan->full_every <= lengths_s[period];
+
+    return has_full ? 0 : (lengths_s[period] + plan->interval_s - 1) / plan->interval_s;
+}
+
+/* About how many backups the plan keeps. A period without a full backup costs its increments. */
+static inline uint64_t backup_plan_size(const struct backup_plan *plan)
+{
     uint64_t size = plan->keep;
 
     for (enum backup_period period = 0; period < BACKUP_PERIOD_COUNT; period++) {
-        const bool has_full = (uint64_t)plan->interval_s * plan->full_every <= lengths_s[period];
-
-        size += plan->keep_periods[period] *
-                (has_full ? 1 : (lengths_s[period] + plan->interval_s - 1) / plan->interval_s);
+        size += plan->keep_periods[period] * max_u64(backup_period_increments(plan, period), 1);
     }
     return size;
 }

@@ -143,9 +143,8 @@ static void bases_keep(struct decision *decision)
     }
 }
 
-/* A valid plan fits by itself, but damaged and spared backups come on top, and so do the chains of
- * periods in which the VM was mostly off. The oldest chain then gives way, unless it has the newest
- * good backup. */
+/* A valid plan fits by itself, but damaged and spared backups come on top. The oldest chain then
+ * gives way, unless it has the newest good backup. */
 static void room_make(struct decision *decision)
 {
     unsigned good = decision->count, first = 0;
@@ -202,6 +201,69 @@ void backup_dates_find(const struct vm_backups *backups, struct moment now,
     }
 }
 
+/* --- the length of chains --- */
+
+static bool has_room_for_a_chain_in_each_period(const struct backup_plan *plan)
+{
+    uint64_t chains = 1;
+
+    for (enum backup_period period = 0; period < BACKUP_PERIOD_COUNT; period++) {
+        chains += plan->keep_periods[period];
+    }
+    return plan->keep + chains * plan->full_every < CORE_BACKUP_COUNT_MAX;
+}
+
+/* Whether `next`, as an increment, would make the chain that begins at `first` cost its periods
+ * more than backup_plan_size() allows them. */
+static bool overspends(const struct vm_backups *backups, unsigned first,
+                       const struct kept_backup *next, enum backup_period period)
+{
+    uint64_t periods = 1;
+
+    for (unsigned i = first; i < backups->kept_count; i++) {
+        periods += !share_period(period, &backups->kept[i],
+                                 i + 1 < backups->kept_count ? &backups->kept[i + 1] : next);
+    }
+    return periods > 1 && backups->kept_count - first >=
+                              periods * backup_period_increments(&backups->plan, period);
+}
+
+/* How far the date has fallen behind the steady clock, for a backup that begins at this moment. */
+static uint64_t lag_find(const struct vm_backups *backups, struct moment began)
+{
+    const struct kept_backup *last;
+    uint64_t paced_s;
+
+    if (began.steady_s == 0 || backups->kept_count == 0) {
+        return 0;
+    }
+    last = &backups->kept[backups->kept_count - 1];
+    paced_s = moment_date_of(backup_began(last), began.steady_s);
+    return last->lag_s + (paced_s > began.date_s + ROUNDING_S ? paced_s - began.date_s : 0);
+}
+
+/* A VM that is often off, or many requests, can leave each period with a long chain and no full
+ * backup. That is harmless, and saves uploads, as long as the list has room for all those chains.
+ */
+bool backup_retention_ends_chain(const struct vm_backups *backups, struct moment now)
+{
+    const struct backup_plan *plan = &backups->plan;
+    const struct kept_backup next = {.began = now, .lag_s = lag_find(backups, now)};
+    unsigned first = backups->kept_count;
+
+    while (first > 0 && !backups->kept[--first].is_full) {
+    }
+    if (backups->kept_count - first >= plan->full_every) {
+        return true;
+    }
+    for (enum backup_period period = 0; period < BACKUP_PERIOD_COUNT; period++) {
+        if (plan->keep_periods[period] > 0 && overspends(backups, first, &next, period)) {
+            return !has_room_for_a_chain_in_each_period(plan);
+        }
+    }
+    return false;
+}
+
 /* --- changes of the list --- */
 
 static uint64_t steady_or_zero(const struct registry *registry)
@@ -232,15 +294,7 @@ void backup_retention_add(const struct registry *registry, struct vm_backups *ba
         made.began = backups->attempt.began;
         made.was_requested = backups->attempt.answers > backups->answered;
     }
-    if (made.began.steady_s != 0 && backups->kept_count > 0) {
-        const struct kept_backup *last = &backups->kept[backups->kept_count - 1];
-        const uint64_t paced_s = moment_date_of(backup_began(last), made.began.steady_s);
-
-        made.lag_s = last->lag_s;
-        if (paced_s > made.began.date_s + ROUNDING_S) {
-            made.lag_s += paced_s - made.began.date_s;
-        }
-    }
+    made.lag_s = lag_find(backups, made.began);
     backups->kept = reallocarray(backups->kept, backups->kept_count + 1, sizeof *backups->kept);
     ASSERT(backups->kept);
     backups->kept[backups->kept_count++] = made;

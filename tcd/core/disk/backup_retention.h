@@ -38,6 +38,8 @@ void backup_dates_find(const struct vm_backups *backups, struct moment now,
 
 /* --- internal to the core --- */
 
+/* Pure. Whether a backup that begins now has to be a full one. */
+bool backup_retention_ends_chain(const struct vm_backups *backups, struct moment now);
 /* Lists the backup of the attempt under way, gives it its times, and applies the retention. */
 void backup_retention_add(const struct registry *registry, struct vm_backups *backups,
                           struct kept_backup made);

@@ -106,15 +106,6 @@ struct attempt_disks vm_backups_disks(const struct vm *vm)
 
 /* --- the lists --- */
 
-static unsigned chain_length(const struct vm_backups *backups)
-{
-    unsigned length = 0;
-
-    while (length < backups->kept_count && !backups->kept[backups->kept_count - ++length].is_full) {
-    }
-    return length;
-}
-
 static void bases_clear(struct vm_backups *backups)
 {
     free(TAKE(backups->bases));
@@ -176,7 +167,7 @@ enum refusal_code vm_backups_begin(struct registry *registry, const struct comma
         audit_text(registry, "detail", backups->failure);
         return REFUSAL_NONE;
     }
-    if (TAKE(backups->wants_full) || chain_length(backups) >= backups->plan.full_every ||
+    if (TAKE(backups->wants_full) || backup_retention_ends_chain(backups, now) ||
         !backup_checks_fit_chain(
             backups, node_has(vm_backups_node(registry, vm), CAPABILITY_BACKUP_CHECKS))) {
         bases_clear(backups);
