@@ -22,7 +22,7 @@ lib_base_libbase_a_SOURCES = \
 	%D%/message.h \
 	%D%/pem.c %D%/pem.h \
 	%D%/plain_text.c %D%/plain_text.h %D%/plain_text_encode.c %D%/plain_text_internal.h \
-	%D%/protobuf.c %D%/protobuf.h %D%/protobuf_within.c \
+	%D%/protobuf.c %D%/protobuf.h %D%/protobuf_head.c %D%/protobuf_head.h %D%/protobuf_within.c \
 	%D%/refusal.c %D%/refusal.h \
 	%D%/secret.c %D%/secret.h \
 	%D%/secret_shape.c %D%/secret_shape.h \

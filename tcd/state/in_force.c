@@ -2,6 +2,7 @@
 
 #include "lib/base/message.h"
 #include "lib/base/protobuf.h"
+#include "lib/base/protobuf_head.h"
 #include "lib/protocol/wire/node_message.h"
 
 #include "proto/perimeter.pb-c.h"

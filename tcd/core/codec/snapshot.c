@@ -1,6 +1,7 @@
 #include "tcd/core/codec/snapshot.h"
 
 #include "lib/base/message.h"
+#include "lib/base/protobuf_head.h"
 #include "tcd/core/codec/fields.h"
 #include "tcd/core/codec/records_pack.h"
 #include "tcd/core/index.h"
