@@ -194,7 +194,8 @@ TEST(a_vm_is_created_once)
     fixture_stop(&fixture);
 }
 
-TEST(vms_have_a_limit)
+/* Under sanitizers, the records of that many VMs take gigabytes. */
+LONG_TEST(vms_have_a_limit)
 {
     struct fixture fixture;
     struct command command;
