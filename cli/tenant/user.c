@@ -160,9 +160,10 @@ const struct cli_command user_commands[] = {
      "  tccpctl user replace-key alice-2027.key",
      NULL, user_replace_key},
     {"user", "former-key", "FILE", 1, 1, "tell this machine which key you have replaced",
-     "FILE is your old public key. A VM with a key share can then join a private network that you "
-     "began with that key. The machine that ran `user replace-key` knows it already. Name only a "
-     "key that was yours, because its holder can choose the preshared key of your networks.\n"
+     "FILE is your old public key. The VMs that it launched are then shown with their key shares, "
+     "and a VM with a share can join a private network that you began with it. The machine that "
+     "ran `user replace-key` knows it already. Name only a key that was yours, because its holder "
+     "can choose the preshared key of your networks.\n"
      "Example:\n"
      "  tccpctl user former-key alice.key.pub",
      NULL, user_former_key},

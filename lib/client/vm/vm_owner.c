@@ -1,6 +1,7 @@
 #include "lib/client/vm/vm_owner.h"
 
 #include "lib/base/protobuf.h"
+#include "lib/client/vm/former_keys.h"
 #include "lib/client/vm/name_memory.h"
 #include "lib/client/vm/owner_memory.h"
 #include "lib/client/vm/policy_memory.h"
@@ -137,6 +138,16 @@ enum status owned_vm_take(const struct client_session *session, const Tccp__VmSt
     (void)!vm_box_open(owned->secret.key, BOX_LAST_WORDS, &owned->id, protobuf_view(vm->last_words),
                        &owned->last_words);
     return STATUS_OK;
+}
+
+bool vm_launch_key_is_confirmed(const struct client_context *client, const Tccp__VmStatus *vm)
+{
+    struct digest first_owner, launcher;
+
+    return vm->launch_key.len == 0 ||
+           (digest_of_view(protobuf_view(vm->customer), &first_owner) == STATUS_OK &&
+            digest_of_view(protobuf_view(vm->launch_key), &launcher) == STATUS_OK &&
+            is_or_was_key_of(client, &first_owner, &launcher));
 }
 
 enum exit_code vm_owner_open(struct client_session *session, const char *word,

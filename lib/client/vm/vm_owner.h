@@ -53,11 +53,15 @@ WARN_UNUSED enum status owned_vm_unlock(const struct client_session *session,
 WARN_UNUSED enum status owned_vm_open_secret(struct owned_vm *owned, const struct scope *of_launch,
                                              struct view owner_list, struct refusal *refusal);
 
-/* Whether a listed VM may be shown with its key share. Only the coordinator says that the first
- * owner has replaced the key that launched it, and that key could be the coordinator's own. */
-static inline bool owned_vm_shows_share(const struct owned_vm *owned)
+/* Whether a listed VM may be shown with its key share. If the coordinator says that the first owner
+ * has replaced the key that launched it, this machine has to know of that replacement, because the
+ * key could be the coordinator's own. */
+bool vm_launch_key_is_confirmed(const struct client_context *client, const Tccp__VmStatus *vm);
+static inline bool owned_vm_shows_share(const struct client_context *client,
+                                        const struct owned_vm *owned)
 {
-    return guest_setup_has_share(owned->request.guest) && owned->status->launch_key.len == 0;
+    return guest_setup_has_share(owned->request.guest) &&
+           vm_launch_key_is_confirmed(client, owned->status);
 }
 
 /* Its present boot data, as boot_data_open() gives it. */

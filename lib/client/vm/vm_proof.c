@@ -316,7 +316,7 @@ enum exit_code owned_vm_prove(struct client_session *session, const struct owned
     CLIENT_TRY(proof_ask(session, record, wait, &proof));
     CLIENT_TRY(prove(client, &session_anchor(session)->perimeter_id, record, owned->secret.key,
                      bytes_view(&proof), ret_verdict));
-    ret_verdict->has_share = owned_vm_shows_share(owned);
+    ret_verdict->has_share = owned_vm_shows_share(client, owned);
     return policy_check(session, ret_verdict);
 }
 

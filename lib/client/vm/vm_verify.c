@@ -278,7 +278,7 @@ static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *
         fail(survey, vm, &refusal, entry, result);
         return EXIT_DONE;
     }
-    has_share = owned_vm_shows_share(&owned);
+    has_share = owned_vm_shows_share(session_context(survey->session), &owned);
     entry->settings = result->has_bad_labels ? (struct digest){{0}}
                                              : settings_digest(survey, &entry->vm, vm, has_share);
     if (vm_has_ended(vm)) {
@@ -295,7 +295,8 @@ static enum exit_code verify(const struct survey *survey, const Tccp__VmStatus *
 static bool recall(const struct survey *survey, const Tccp__VmStatus *vm,
                    const struct verified_vm *entry, struct vm_protection *ret_protection)
 {
-    const bool has_share = vm->share_service.len > 0 && vm->launch_key.len == 0;
+    const bool has_share = vm->share_service.len > 0 &&
+                           vm_launch_key_is_confirmed(session_context(survey->session), vm);
     const struct digest settings = settings_digest(survey, &entry->vm, vm, has_share);
     const uint64_t age_s = now_s() - entry->protection.verified_at_s;
     struct digest run;

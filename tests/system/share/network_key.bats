@@ -204,6 +204,8 @@ page_has() {
     done
     cp next.key laptop/.config/tccp/laptop.key
     customer user enroll --wait
+    [ "$(customer_json .key_share vm get cache)" = true ]
+    [ "$(user=laptop customer_json .key_share vm get cache)" = false ]
 
     user=laptop run -3 launch new --private acme --signed-by former.pub
     [[ $output == *"user former-key"* ]]
@@ -217,6 +219,7 @@ page_has() {
     run -0 customer vm policy set other --private acme
     [[ $output == *"follows from a former key"* ]]
     user=laptop customer user former-key former.pub
+    [ "$(user=laptop customer_json .key_share vm get cache)" = true ]
     user=laptop launch new --private acme --signed-by former.pub
     has_key "$(<acme.key)" other new
 }
