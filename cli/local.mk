@@ -275,7 +275,6 @@ cli_libec2_a_SOURCES = \
 	%D%/ec2/service/keeper.c %D%/ec2/service/keeper.h \
 	%D%/ec2/service/owners.c %D%/ec2/service/owners.h \
 	%D%/ec2/service/progress.c %D%/ec2/service/progress.h \
-	%D%/ec2/service/queue.c %D%/ec2/service/queue.h \
 	%D%/ec2/service/snapshot_disks.c %D%/ec2/service/snapshot_disks.h \
 	%D%/ec2/service/steps.c %D%/ec2/service/steps.h \
 	%D%/ec2/service/store.c %D%/ec2/service/store.h \

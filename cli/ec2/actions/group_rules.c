@@ -5,6 +5,7 @@
 #include "cli/ec2/model/plan.h"
 #include "cli/ec2/model/rules.h"
 #include "cli/ec2/model/team.h"
+#include "cli/ec2/service/firewalls.h"
 
 #include <strings.h>
 
@@ -64,6 +65,18 @@ static bool is_late(const struct ec2_call *call, const Tccp__Ec2Record *record)
             (1U << EC2_STEP_ALLOW | 1U << EC2_STEP_ADDRESS)) != 0;
 }
 
+/* The instance's worker may be busy for minutes, as when a volume moves, and a port must not stay
+ * open for that long. If this fails, the worker tries again, and logs the reason. */
+static void firewall_hurry(struct ec2_call *call, const Tccp__Ec2Record *record)
+{
+    const Tccp__VmStatus *vm = ec2_cloud_vm(&call->cloud, record);
+
+    if (vm && record->instance->n_attaching_ids > 0 &&
+        ec2_firewall_update(&call->cloud, record->id, vm) != STATUS_OK) {
+        *call->error = (struct ec2_error){.code = ""};
+    }
+}
+
 /* Sets *ret_late to an instance whose VM has other rules, or to NULL. */
 static enum status late_instances_wake(struct ec2_call *call, const char *id, const char **ret_late)
 {
@@ -74,6 +87,7 @@ static enum status late_instances_wake(struct ec2_call *call, const char *id, co
     TRY(ec2_cloud_list_vms(&call->cloud, NULL));
     for (size_t cursor = 0; (record = ec2_record_next(records, EC2_INSTANCE, &cursor));) {
         if (is_affected(records, record, id) && is_late(call, record)) {
+            firewall_hurry(call, record);
             ec2_keeper_wake(call->keeper, record->id);
             *ret_late = record->id;
         }

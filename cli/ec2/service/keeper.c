@@ -4,12 +4,12 @@
 #include "cli/ec2/service/account.h"
 #include "cli/ec2/service/image_maker.h"
 #include "cli/ec2/service/image_removal.h"
-#include "cli/ec2/service/queue.h"
 #include "cli/ec2/service/snapshot_disks.h"
 #include "cli/ec2/service/steps.h"
 
 #include "lib/base/arithmetic.h"
 #include "lib/base/log.h"
+#include "lib/base/table.h"
 #include "lib/client/vm/vm_share.h"
 #include "lib/transport/timer.h"
 
@@ -20,7 +20,6 @@
 
 enum {
     WORKER_COUNT = 12,
-    ATTACHER_COUNT = 12,
     SCAN_INTERVAL_MS = 5000,
     TURN_MS = 3000,
     TURN_STEP_COUNT_MAX = 16,
@@ -30,15 +29,65 @@ enum {
     CHORE_PAUSE_MAX_MS = 300000,
 };
 
+struct keeper_entry {
+    struct ec2_id id;
+    bool is_taken, was_woken;
+};
+
 struct ec2_keeper {
     const struct ec2_site *site;
-    pthread_mutex_t launch_lock;
-    struct ec2_queue *instances, *attachments;
+    pthread_mutex_t lock, launch_lock;
+    pthread_cond_t has_work;
+    struct table queue; /* of entries, the oldest first */
 };
 
 void ec2_keeper_wake(struct ec2_keeper *keeper, const char *instance_id)
 {
-    ec2_queue_add(keeper->instances, ec2_id_derive("i-", instance_id));
+    const struct ec2_id id = ec2_id_derive("i-", instance_id);
+    struct keeper_entry *entry;
+
+    pthread_mutex_lock(&keeper->lock);
+    entry = table_find(&keeper->queue, &id);
+    if (!entry) {
+        entry = calloc(1, sizeof *entry);
+        ASSERT(entry);
+        entry->id = id;
+        table_insert(&keeper->queue, entry);
+    }
+    entry->was_woken = true;
+    pthread_cond_signal(&keeper->has_work);
+    pthread_mutex_unlock(&keeper->lock);
+}
+
+static struct keeper_entry *entry_take(struct ec2_keeper *keeper)
+{
+    struct keeper_entry *entry;
+    size_t cursor = 0;
+
+    pthread_mutex_lock(&keeper->lock);
+    while (!(entry = table_next(&keeper->queue, &cursor)) || entry->is_taken) {
+        if (!entry) {
+            pthread_cond_wait(&keeper->has_work, &keeper->lock);
+            cursor = 0;
+        }
+    }
+    entry->is_taken = true;
+    entry->was_woken = false;
+    pthread_mutex_unlock(&keeper->lock);
+    return entry;
+}
+
+static void entry_return(struct ec2_keeper *keeper, struct keeper_entry *entry, bool has_more)
+{
+    pthread_mutex_lock(&keeper->lock);
+    (void)table_remove(&keeper->queue, &entry->id);
+    entry->is_taken = false;
+    if (has_more || entry->was_woken) {
+        table_insert(&keeper->queue, entry);
+    } else {
+        free(entry);
+    }
+    pthread_mutex_unlock(&keeper->lock);
 }
 
 static void failure_log(const char *id, struct ec2_error *error)
@@ -77,21 +126,6 @@ static bool waits_for_share(const struct ec2_cloud *cloud, const Tccp__Ec2Record
     return vm && vm_waits_for_share(vm);
 }
 
-/* Sets the task's instance, its VM and the records. The instance stays NULL if it is gone. */
-static enum status task_look(struct ec2_task *task, const char *id,
-                             struct ec2_snapshot **ret_snapshot)
-{
-    TRY(ec2_account_refresh(task->cloud));
-    *ret_snapshot = ec2_snapshot_take(task->cloud->site->store);
-    task->records = (*ret_snapshot)->records;
-    task->instance = ec2_record_find(task->records, EC2_INSTANCE, id);
-    if (task->instance) {
-        TRY(ec2_cloud_list_vms(task->cloud, task->instance));
-        task->vm = ec2_cloud_candidate(task->cloud, task->instance);
-    }
-    return STATUS_OK;
-}
-
 /* Returns whether steps remain. One that has failed is left to the next scan, and so is one that
  * somebody else keeps undoing. */
 static bool turn_take(struct ec2_keeper *keeper, const char *id)
@@ -109,13 +143,21 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
         enum ec2_step step;
         unsigned due;
 
-        if (task_look(&task, id, &snapshot) != STATUS_OK) {
+        if (ec2_account_refresh(&cloud) != STATUS_OK) {
             failure_log(id, &error);
             return false;
         }
+        snapshot = ec2_snapshot_take(site->store);
+        task.records = snapshot->records;
+        task.instance = ec2_record_find(snapshot->records, EC2_INSTANCE, id);
         if (!task.instance) {
             return false;
         }
+        if (ec2_cloud_list_vms(&cloud, task.instance) != STATUS_OK) {
+            failure_log(id, &error);
+            return false;
+        }
+        task.vm = ec2_cloud_candidate(&cloud, task.instance);
         if (waits_for_share(&cloud, task.instance) &&
             ec2_cloud_check(&cloud, share_turn_take(&share, cloud.session, task.vm)) != STATUS_OK) {
             failure_log(id, &error);
@@ -126,10 +168,6 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
             return false;
         }
         step = (enum ec2_step)__builtin_ctz(due);
-        if (step == EC2_STEP_ATTACH) {
-            ec2_queue_add(keeper->attachments, ec2_id_derive("i-", id));
-            return false;
-        }
         step_count += step != EC2_STEP_WAIT;
         if (step == EC2_STEP_WAIT) {
             uv_sleep(
@@ -147,45 +185,9 @@ static void *work(void *argument)
     struct ec2_keeper *keeper = argument;
 
     for (;;) {
-        const struct ec2_id id = ec2_queue_take(keeper->instances);
+        struct keeper_entry *entry = entry_take(keeper);
 
-        ec2_queue_return(keeper->instances, id, turn_take(keeper, id.text));
-    }
-    return NULL;
-}
-
-/* Attaches the instance's next volume. A failure is left to the next scan. */
-static void volume_attach(struct ec2_keeper *keeper, const char *id)
-{
-    struct ec2_error error = {.code = ""};
-    OWN(ec2_cloud) struct ec2_cloud cloud = {.site = keeper->site, .error = &error};
-    OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
-    struct ec2_task task = {.cloud = &cloud};
-
-    if (task_look(&task, id, &snapshot) != STATUS_OK) {
-        failure_log(id, &error);
-        return;
-    }
-    if (!task.instance ||
-        !(ec2_steps_due(task.records, task.instance, task.vm, now_s()) & 1U << EC2_STEP_ATTACH)) {
-        return;
-    }
-    if (ec2_step_run(&task, EC2_STEP_ATTACH) == STATUS_OK || ec2_error_take_conflict(&error)) {
-        ec2_keeper_wake(keeper, id);
-    } else {
-        failure_log(id, &error);
-    }
-}
-
-static void *attach_volumes(void *argument)
-{
-    struct ec2_keeper *keeper = argument;
-
-    for (;;) {
-        const struct ec2_id id = ec2_queue_take(keeper->attachments);
-
-        volume_attach(keeper, id.text);
-        ec2_queue_return(keeper->attachments, id, false);
+        entry_return(keeper, entry, turn_take(keeper, entry->id.text));
     }
     return NULL;
 }
@@ -295,30 +297,21 @@ static void *tend(void *argument)
     return NULL;
 }
 
-static bool threads_start(struct ec2_keeper *keeper, void *(*run)(void *), unsigned count)
-{
-    pthread_t thread;
-
-    for (unsigned i = 0; i < count; i++) {
-        if (pthread_create(&thread, NULL, run, keeper) != 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
 struct ec2_keeper *ec2_keeper_start(const struct ec2_site *site)
 {
     struct ec2_keeper *keeper = malloc(sizeof *keeper);
-    bool has_started;
+    bool has_started = true;
+    pthread_t thread;
 
     ASSERT(keeper);
     *keeper = (struct ec2_keeper){.site = site,
+                                  .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .launch_lock = PTHREAD_MUTEX_INITIALIZER,
-                                  .instances = ec2_queue_new(),
-                                  .attachments = ec2_queue_new()};
-    has_started = threads_start(keeper, work, WORKER_COUNT) &&
-                  threads_start(keeper, attach_volumes, ATTACHER_COUNT) &&
-                  threads_start(keeper, watch, 1) && threads_start(keeper, tend, 1);
+                                  .has_work = PTHREAD_COND_INITIALIZER};
+    TABLE_INIT(&keeper->queue, struct keeper_entry, id);
+    for (unsigned i = 0; i <= WORKER_COUNT; i++) {
+        has_started &= pthread_create(&thread, NULL, i < WORKER_COUNT ? work : watch, keeper) == 0;
+    }
+    has_started &= pthread_create(&thread, NULL, tend, keeper) == 0;
     return has_started ? keeper : NULL;
 }

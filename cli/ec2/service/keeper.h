@@ -3,8 +3,6 @@
  *
  * Invariants:
  * - One thread at a time works on an instance, and looks at its record and VM before each step.
- * - The exception is an attachment, which takes minutes if the volume has to move. It runs in a
- *   thread of its own, so that no revoked rule and no termination waits for it.
  * - Instances take turns, so one that keeps failing or waiting does not hold up the others.
  * - All instances are examined at the start and every few seconds, so a wake-up only saves time.
  * - One more thread makes images, one at a time, and completes the removal of images and snapshots.

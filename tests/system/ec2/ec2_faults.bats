@@ -252,28 +252,6 @@ proof_has_failed() {
     wait "${requests[1]}"
 }
 
-@test "a termination does not wait for a volume that is being attached, and the volume stays" {
-    local id volume agent request is_stopping=no
-
-    id=$(instance_run blank) volume=$(get volumeId CreateVolume Size=1)
-    becomes "$id" running
-    agent=$(pgrep -P "$(process_pid "$(perimeter_json .node vm get "$id")")" -x nodeagent)
-    kill -STOP "$agent"
-    # The request can end either way, because the guest may get the disk just before it stops.
-    api AttachVolume "VolumeId=$volume" "InstanceId=$id" Device=/dev/sdf >/dev/null 3>&- &
-    request=$!
-    if wait_until 10 vm_has "$id" '.second_disks | length == 1'; then
-        api TerminateInstances "InstanceId.1=$id" >/dev/null
-        wait_until 10 vm_has "$id" .stop_pending && is_stopping=yes
-    fi
-    kill -CONT "$agent"
-    [ $is_stopping = yes ]
-    becomes "$id" terminated
-    tail --pid="$request" -s 0.1 -f /dev/null
-    [ "$(get status DescribeVolumes "VolumeId.1=$volume")" = available ]
-    api DeleteVolume "VolumeId=$volume"
-}
-
 @test "a VM that its policy holds is neither started nor stopped" {
     local id node
 
