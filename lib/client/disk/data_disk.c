@@ -99,20 +99,28 @@ static bool is_attached(const Tccp__VmStatus *vm, const void *id)
     return false;
 }
 
-/* A disk gets its VM's owners once either has a list. Before that, it keeps those of its deed. */
+/* A disk gets its VM's owners once either has a list. Before that, it keeps those of its deed. The
+ * VM is read again, because a change of its owners has missed the disk until it was attached, and
+ * the move or the wait before that can take minutes. */
 static enum exit_code owners_follow(const struct attach_job *job)
 {
     const struct owner_table *of_disk = &job->key.owners.table;
-    const struct owner_draft draft = owner_draft_of_vm(&job->vm);
+    OWN(owned_vm) struct owned_vm vm = {0};
+    struct owner_draft draft;
 
-    if (of_disk->count == 0 || (of_disk->number == 0 && draft.shown.number == 0) ||
+    if (of_disk->count == 0) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(vm_owner_open_by_id(job->session, &job->vm.id, &vm));
+    draft = owner_draft_of_vm(&vm);
+    if ((of_disk->number == 0 && draft.shown.number == 0) ||
         owner_table_same_roles(of_disk, &draft.table)) {
         return EXIT_DONE;
     }
     client_warn(session_context(job->session), "disk-owners-changed",
                 "the disk %s gets the owners of %s; its former administrators still know its key",
                 job->key.name, job->vm.name);
-    return owners_change_disk(&(struct owner_job){.session = job->session}, &job->vm,
+    return owners_change_disk(&(struct owner_job){.session = job->session}, &vm,
                               digest_view(&job->key.id), &draft);
 }
 

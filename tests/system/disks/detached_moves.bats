@@ -97,8 +97,8 @@ has_left() {
     eventually 30 "$1" tc1 -- test ! -e "$(files "$1")"
 }
 
-# move_meets VM SOURCE DESTINATION PARTY: kills that party while the destination waits for the first file.
-move_meets() {
+# move_hold VM SOURCE DESTINATION: begins an attachment, whose move waits for the first file until move_release.
+move_hold() {
     local addresses
 
     mapfile -t addresses < <(perimeter_addresses)
@@ -109,10 +109,19 @@ move_meets() {
         "${addresses[@]}" --perimeter "$(cat id)" --identity carol.key
     eventually 60 client "$2" "$3" tc1 -- test -d "$(files "$3" incoming)"
     [ "$(disk .condition)" = moving ]
-    process_signal "$4" -KILL
-    process_end "$4"
+}
+
+move_release() {
     rm hold
     process_end slow
+}
+
+# move_meets VM SOURCE DESTINATION PARTY: kills that party during the move.
+move_meets() {
+    move_hold "$1" "$2" "$3"
+    process_signal "$4" -KILL
+    process_end "$4"
+    move_release
     if [ "$4" = client ]; then
         customer vm disk attach "$1" data
     else
@@ -169,6 +178,26 @@ move_meets() {
     customer vm disk attach web data
     customer vm snapshot restore web monday --disk data --yes
     reads web
+}
+
+@test "an owner who is removed from the VM during the move does not get the disk" {
+    only_with_all
+    customer user new bob --no-passphrase --out bob.key
+    customer vm owner add db bob.key.pub --role admin
+    move_hold db n2 n1
+    customer vm owner remove db bob.key.pub
+    move_release
+    eventually 120 client n1 n2 tc1 -- refute process_alive client
+    cat "$run/client.log"
+    [ "$(disk .name)" = db ]
+    customer vm disk detach db data
+    run -0 customer vm owner remove --all bob.key.pub
+    echo "$output"
+    [[ $output != *data* ]]
+    has_left n2
+    customer vm disk attach web data
+    customer vm disk detach web data
+    has_left n1
 }
 
 @test "a move that is repeated after a rollback does not erase the only copy" {
