@@ -27,7 +27,7 @@ static enum exit_code attachment_show(const struct cli *cli, const struct attach
         {NULL, NULL, 0},
     };
     OWN(value) struct value *object = value_object();
-    const Tccp__Done *done = attachment->change.response->done;
+    const Tccp__AdminResponse *response = attachment->change.response;
     char device[sizeof "/dev/disk/by-id/virtio-" + SECOND_DISK_NAME_LENGTH_MAX];
 
     (void)snprintf(device, sizeof device, "/dev/disk/by-id/virtio-%s", attachment->name);
@@ -36,10 +36,15 @@ static enum exit_code attachment_show(const struct cli *cli, const struct attach
     value_set_number(object, "size", attachment->size);
     value_set_string(object, "name", attachment->change.vm->name);
     value_set_string(object, "device", device);
-    value_set_number(object, "audit_leaf", done->leaf_index);
-    value_set_number(object, "revision", done->revision);
+    if (response) {
+        value_set_number(object, "audit_leaf", response->done->leaf_index);
+        value_set_number(object, "revision", response->done->revision);
+    }
     value_set_bool(object, "changed", true);
-    if (attachment->vm_has_ended) {
+    if (!response) {
+        note(cli, "%s had the disk already, and only its owners were changed",
+             attachment->change.vm->name);
+    } else if (attachment->vm_has_ended) {
         note(cli, "%s gets the disk at its next start", attachment->change.vm->name);
     } else if (!attachment->guest_has_it) {
         note(cli, "the node is attaching the disk to the guest: `tccpctl vm disk list` "
@@ -74,9 +79,10 @@ enum exit_code vm_disk_attach(struct cli *cli)
         (struct attach_options){.accepts_rollback = option_is_set(cli, "accept-rollback")},
         &attachment));
     attach_result_warn(&cli->client, &target, &attachment);
-    return attachment.change.response ? attachment_show(cli, &attachment)
-                                      : unchanged_show(cli, "%s has the disk %s",
-                                                       attachment.change.vm->name, attachment.name);
+    return attachment.change.response || attachment.has_new_owners
+               ? attachment_show(cli, &attachment)
+               : unchanged_show(cli, "%s has the disk %s", attachment.change.vm->name,
+                                attachment.name);
 }
 
 /* --- detach --- */

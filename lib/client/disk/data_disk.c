@@ -99,12 +99,20 @@ static bool is_attached(const Tccp__VmStatus *vm, const void *id)
     return false;
 }
 
+static void new_owners_note(void *argument, UNUSED const struct owner_outcome *outcome)
+{
+    struct attach_result *attachment = argument;
+
+    attachment->has_new_owners = true;
+}
+
 /* A disk gets its VM's owners once either has a list. Before that, it keeps those of its deed. The
  * VM is read again, because a change of its owners has missed the disk until it was attached, and
  * the move or the wait before that can take minutes. */
-static enum exit_code owners_follow(const struct attach_job *job)
+static enum exit_code owners_follow(const struct attach_job *job, const struct owner_table *of_disk)
 {
-    const struct owner_table *of_disk = &job->key.owners.table;
+    const struct owner_job change = {
+        .session = job->session, .on_changed = new_owners_note, .argument = job->attachment};
     OWN(owned_vm) struct owned_vm vm = {0};
     struct owner_draft draft;
 
@@ -119,9 +127,21 @@ static enum exit_code owners_follow(const struct attach_job *job)
     }
     client_warn(session_context(job->session), "disk-owners-changed",
                 "the disk %s gets the owners of %s; its former administrators still know its key",
-                job->key.name, job->vm.name);
-    return owners_change_disk(&(struct owner_job){.session = job->session}, &vm,
-                              digest_view(&job->key.id), &draft);
+                job->attachment->name, job->vm.name);
+    return owners_change_disk(&change, &vm, digest_view(&job->attachment->id), &draft);
+}
+
+/* An earlier attempt may have ended between the attachment and the change of the owners. */
+static enum exit_code attachment_complete(const struct attach_job *job,
+                                          const Tccp__LastingDisk *disk)
+{
+    const struct digest caller = session_caller(job->session);
+    const struct owner_table of_disk = listed_disk_owners(disk);
+
+    CLIENT_TRY(client_check(session_context(job->session), "read the disk's id",
+                            digest_of_view(protobuf_view(disk->id), &job->attachment->id)));
+    return owner_table_find(&of_disk, &caller).role == OWNER_ADMIN ? owners_follow(job, &of_disk)
+                                                                   : EXIT_DONE;
 }
 
 /* `box` is the field of the goal's request that gets the sealed key. */
@@ -145,7 +165,7 @@ static enum exit_code job_finish(struct attach_job *job, const struct vm_goal *g
     CLIENT_TRY(
         vm_wait_for_rest(job->session, goal->what, job->vm.status, &attachment->vm_has_ended));
     CLIENT_TRY(vm_goal_reach(job->session, job->target, goal, &attachment->change));
-    CLIENT_TRY(owners_follow(job));
+    CLIENT_TRY(owners_follow(job, &job->key.owners.table));
     return attachment->vm_has_ended
                ? EXIT_DONE
                : vm_target_await(job->session, job->target, &attachment->change, wait);
@@ -211,8 +231,12 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
     CLIENT_TRY(job_begin(&job, goal.what));
     CLIENT_TRY(disk_look_up(session, word, job.vm.status, &disks, &disk));
     (void)snprintf(attachment->name, sizeof attachment->name, "%s", disk->name);
-    if (target->if_needed && view_equal(protobuf_view(disk->vm), digest_view(&job.vm.id))) {
-        return EXIT_DONE;
+    attachment->size = disk->size;
+    if (view_equal(protobuf_view(disk->vm), digest_view(&job.vm.id))) {
+        CLIENT_TRY(attachment_complete(&job, disk));
+        if (target->if_needed) {
+            return EXIT_DONE;
+        }
     }
     CLIENT_TRY(storage_check(client, goal.what, disk, job.vm.status));
     status = disk_key_open(&job.vm, disk, &job.key, &refusal);
@@ -245,7 +269,6 @@ enum exit_code client_disk_attach(struct client_session *session, const struct v
         CLIENT_TRY(vm_wait_for_rest(session, goal.what, job.vm.status, &attachment->vm_has_ended));
         CLIENT_TRY(disk_move_to_vm(session, disk, job.vm.status));
     }
-    attachment->size = disk->size;
     attach.disk = disk->id;
     attach.knows_origins = true;
     (void)snprintf(attachment->restore, sizeof attachment->restore, "%s", disk->restore);

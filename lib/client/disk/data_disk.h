@@ -21,9 +21,10 @@ enum exit_code client_disk_list(struct client_session *session, bool includes_re
 struct attach_result {
     struct vm_result change;
     char name[SECOND_DISK_NAME_LENGTH_MAX + 1];
-    /* These are meaningful only if the change has a response. */
     struct digest id;
     uint64_t size; /* bytes */
+    bool has_new_owners;
+    /* These are meaningful only if the change has a response. */
     bool vm_has_ended, guest_has_it;
     char restore[NAME_LENGTH_MAX + 1]; /* the snapshot that the disk is to go back to, or "" */
 };

@@ -149,6 +149,49 @@ static enum exit_code attached_disk_change(const struct owner_job *job, const st
     return EXIT_DONE;
 }
 
+static bool was_attached_unchanged(const Tccp__VmStatus *before, const Tccp__LastingDisk *disk)
+{
+    for (size_t i = 0; i < before->n_second_disks; i++) {
+        if (view_equal(protobuf_view(before->second_disks[i]->id), protobuf_view(disk->id))) {
+            return view_equal(protobuf_view(before->second_disks[i]->owner_table),
+                              protobuf_view(disk->owner_table));
+        }
+    }
+    return false;
+}
+
+/* A disk that was attached after the VM was read has been given the VM's former owners. */
+static enum exit_code late_disks_change(const struct owner_job *job, const struct owned_vm *vm,
+                                        const struct owner_draft *draft)
+{
+    const struct digest caller = session_caller(job->session);
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+    const Tccp__VmStatus *now;
+    struct owner_table of_vm;
+
+    if (owner_table_find(&draft->table, &caller).role == OWNER_NONE) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(vms_ask_about(job->session, hex_digest(&vm->id).text, false, &response));
+    if (response->vms->n_vms != 1) {
+        return EXIT_DONE;
+    }
+    now = response->vms->vms[0];
+    of_vm = listed_vm_owners(now);
+    /* If somebody has changed the owners again, that change takes care of the disks. */
+    for (size_t i = 0; owner_table_same_roles(&of_vm, &draft->table) && i < now->n_second_disks;
+         i++) {
+        const Tccp__LastingDisk *disk = now->second_disks[i];
+        const struct owner_table of_disk = listed_disk_owners(disk);
+
+        if (!owner_table_same_roles(&of_disk, &of_vm) &&
+            !was_attached_unchanged(vm->status, disk)) {
+            CLIENT_TRY(attached_disk_change(job, vm, disk, draft));
+        }
+    }
+    return EXIT_DONE;
+}
+
 enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_vm *vm,
                                 const struct owner_draft *draft)
 {
@@ -159,7 +202,11 @@ enum exit_code owners_change_vm(const struct owner_job *job, const struct owned_
     }
     CLIENT_TRY(draft_send(job, vm, draft,
                           (struct owner_outcome){false, vm->name, digest_view(&vm->id), false}));
-    return owner_draft_is_change(draft) ? node_await(job->session, vm, draft) : EXIT_DONE;
+    if (!owner_draft_is_change(draft)) {
+        return EXIT_DONE;
+    }
+    CLIENT_TRY(late_disks_change(job, vm, draft));
+    return node_await(job->session, vm, draft);
 }
 
 /* --- everything that the caller administers --- */
@@ -238,8 +285,21 @@ enum exit_code owners_sweep(const struct owner_job *job, const struct digest *ke
     OWN(admin_response) Tccp__AdminResponse *disks = NULL, *vms = NULL;
     enum exit_code result = EXIT_DONE;
 
-    CLIENT_TRY(disks_ask(job->session, "", &disks));
     CLIENT_TRY(vms_ask(job->session, &vms));
+    for (size_t i = 0; i < vms->vms->n_vms && result != EXIT_TIMED_OUT; i++) {
+        const Tccp__VmStatus *vm = vms->vms->vms[i];
+
+        if (!vm_is_in(vm, WIRE_VM_DELETED) && guest_format_has(vm->guest_version, FEATURE_SETUP) &&
+            is_to_edit(job, &edit, listed_vm_owners(vm), vm->name, &result)) {
+            result = failure_weigh(job, &edit, vm->customer, vm_sweep(job, vm, &edit)) ?: result;
+        }
+    }
+    if (result == EXIT_TIMED_OUT) {
+        return result;
+    }
+    /* Only now can no attachment pass the key on from a VM to a disk. */
+    session_restart_timeout(job->session);
+    CLIENT_TRY(disks_ask(job->session, "", &disks));
     for (size_t i = 0; i < disks->disks->n_disks && result != EXIT_TIMED_OUT; i++) {
         const Tccp__LastingDisk *disk = disks->disks->disks[i];
 
@@ -247,14 +307,6 @@ enum exit_code owners_sweep(const struct owner_job *job, const struct digest *ke
                                          phrase_of("the disk %s", disk->name).text, &result)) {
             result =
                 failure_weigh(job, &edit, disk->customer, disk_sweep(job, disk, &edit)) ?: result;
-        }
-    }
-    for (size_t i = 0; i < vms->vms->n_vms && result != EXIT_TIMED_OUT; i++) {
-        const Tccp__VmStatus *vm = vms->vms->vms[i];
-
-        if (!vm_is_in(vm, WIRE_VM_DELETED) && guest_format_has(vm->guest_version, FEATURE_SETUP) &&
-            is_to_edit(job, &edit, listed_vm_owners(vm), vm->name, &result)) {
-            result = failure_weigh(job, &edit, vm->customer, vm_sweep(job, vm, &edit)) ?: result;
         }
     }
     return result;

@@ -2,8 +2,11 @@
  * Changes who owns VMs and data disks. Each has a list of its own, so a change takes several
  * requests.
  *
- * Invariant: a VM's attached disks get its owners before the VM does. So the caller can finish an
- * interrupted change by repeating it, even one that removes the caller.
+ * Invariants:
+ * - When one VM is changed, its attached disks get the owners before the VM does. So the caller can
+ *   finish an interrupted change by repeating it, even one that removes the caller.
+ * - A change reads the disks after it has written the VM, and an attachment reads the VM after it
+ *   has attached the disk. If the two overlap, at least one of them sees the other.
  */
 #ifndef TCCP_CLIENT_OWNER_CHANGE_H
 #define TCCP_CLIENT_OWNER_CHANGE_H

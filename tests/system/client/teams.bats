@@ -46,7 +46,7 @@ setup() {
     cd "$perimeter" || return
 }
 
-# as USER ARGUMENT...
+# as USER ARGUMENT...: runs under the command in the array "tracer", if that is set.
 as() {
     local addresses
 
@@ -54,7 +54,7 @@ as() {
     mkdir -p "home-$1"
     env -i HOME="$perimeter/home-$1" PATH="$PATH" ASAN_OPTIONS="${ASAN_OPTIONS:-}" UBSAN_OPTIONS="${UBSAN_OPTIONS:-}" \
         TCCP_WIDTH="${TCCP_WIDTH:-}" \
-        "$TOP_BUILDDIR/cli/tccpctl" "${@:2}" "${addresses[@]}" --perimeter "$(cat id)" --identity "$1.key"
+        "${tracer[@]}" "$TOP_BUILDDIR/cli/tccpctl" "${@:2}" "${addresses[@]}" --perimeter "$(cat id)" --identity "$1.key"
 }
 
 # The same for what carol has launched.
@@ -77,6 +77,23 @@ is_labeled() {
 
     list=$(xxd -p ".local/state/tccp/owners/$1" | tr -d '\n')
     [[ $(find . -path "*/$1/label" -exec xxd -p {} + | tr -d '\n') == *"$list"* ]]
+}
+
+# attach_during FILE ARGUMENT...: holds this command of bob's where it first opens the file, and attaches his disk.
+attach_during() {
+    local held
+
+    rm -f trace
+    (
+        tracer=(strace -o trace -P "$1" -e trace=openat -e inject=openat:signal=STOP:when=1)
+        as bob "${@:2}"
+    ) 3>&- &
+    held=$!
+    eventually 60 tc1 -- grep -s 'stopped by SIGSTOP' trace
+    as bob vm disk attach lab spare
+    [ "$(disks_of ci | grep -c spare)" = 1 ]
+    pkill -CONT -f "^$TOP_BUILDDIR/cli/tccpctl .*$(cat id) --identity bob.key"
+    wait "$held"
 }
 
 loses_coordinator() {
@@ -309,4 +326,49 @@ loses_coordinator() {
     [ ${#images[@]} = 1 ]
     [ -f "${images[0]}/manifest" ]
     refute compgen -G "${images[0]}/vm.key"
+}
+
+@test "a disk that is attached during a removal does not keep the removed owner" {
+    as bob image seal idle.raw --out bobs --vcpu 1 --memory 32M --no-kernel-profile
+    as bob vm launch bobs --name lab --node n1 --after 1s --wait
+    as bob vm stop lab --force --yes --wait
+    as bob vm disk add lab spare 1M
+    as bob vm disk detach lab spare
+    as bob vm owner add lab ci.key.pub --role admin
+    # The key's file is read after the VM.
+    attach_during "$PWD/ci.key.pub" vm owner remove lab "$PWD/ci.key.pub"
+    [[ $(disks_of ci) != *spare* ]]
+}
+
+@test "nor does it keep one who is being removed everywhere" {
+    local id
+
+    as bob vm disk detach lab spare
+    as bob vm owner add lab ci.key.pub --role admin
+    id=$(as bob vm get lab -o json | jq -r .vm)
+    attach_during "$perimeter/home-bob/.local/state/tccp/owners/$id" vm owner remove --all ci.key.pub
+    [[ $(disks_of ci) != *spare* ]]
+}
+
+@test "a repeated attachment changes the disk's owners, if the first one was interrupted before that" {
+    local option tracer
+
+    for option in --if-needed --yes; do
+        as bob vm owner add lab ci.key.pub --role viewer
+        as bob vm disk detach lab spare
+        as bob vm owner remove lab ci.key.pub
+        # Its first words announce the change of the owners.
+        tracer=(strace -o /dev/null -P "$PWD/words" -e trace=write -e inject=write:signal=KILL)
+        as bob vm disk attach lab spare 2>words && return 1
+        tracer=()
+        as bob vm get lab -o json | jq -e '.second_disks | length == 1'
+        [[ $(disks_of ci) == *spare* ]]
+        run as bob vm disk attach lab spare $option -o json
+        echo "$output"
+        [[ $output == *"gets the owners of lab"* ]]
+        # Without --if-needed, a disk that is attached already is still refused.
+        [[ $option/$status/$output == @(--if-needed/0/*'"changed": true'*|--yes/[1-9]/*) ]]
+        [[ $(disks_of ci) != *spare* ]]
+    done
+    as bob vm disk attach lab spare --if-needed -o json | jq -e '.changed == false'
 }
