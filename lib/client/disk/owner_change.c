@@ -160,6 +160,26 @@ static bool was_attached_unchanged(const Tccp__VmStatus *before, const Tccp__Las
     return false;
 }
 
+/* A caller who has left the VM can no longer read it, but still sees the disks that name them. */
+static enum exit_code late_disks_leave(const struct owner_job *job, const struct owned_vm *vm,
+                                       const struct owner_draft *draft)
+{
+    OWN(admin_response) Tccp__AdminResponse *response = NULL;
+
+    CLIENT_TRY(disks_ask(job->session, "", &response));
+    for (size_t i = 0; i < response->disks->n_disks; i++) {
+        const Tccp__LastingDisk *disk = response->disks->disks[i];
+        const struct owner_table of_disk = listed_disk_owners(disk);
+
+        if (!disk->removed && view_equal(protobuf_view(disk->vm), digest_view(&vm->id)) &&
+            owner_table_same_roles(&of_disk, &draft->base->table) &&
+            !was_attached_unchanged(vm->status, disk)) {
+            CLIENT_TRY(attached_disk_change(job, vm, disk, draft));
+        }
+    }
+    return EXIT_DONE;
+}
+
 /* A disk that was attached after the VM was read has been given the VM's former owners. */
 static enum exit_code late_disks_change(const struct owner_job *job, const struct owned_vm *vm,
                                         const struct owner_draft *draft)
@@ -170,7 +190,7 @@ static enum exit_code late_disks_change(const struct owner_job *job, const struc
     struct owner_table of_vm;
 
     if (owner_table_find(&draft->table, &caller).role == OWNER_NONE) {
-        return EXIT_DONE;
+        return late_disks_leave(job, vm, draft);
     }
     CLIENT_TRY(vms_ask_about(job->session, hex_digest(&vm->id).text, false, &response));
     if (response->vms->n_vms != 1) {

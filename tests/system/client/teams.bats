@@ -79,20 +79,20 @@ is_labeled() {
     [[ $(find . -path "*/$1/label" -exec xxd -p {} + | tr -d '\n') == *"$list"* ]]
 }
 
-# attach_during FILE ARGUMENT...: holds this command of bob's where it first opens the file, and attaches his disk.
+# attach_during FILE USER ARGUMENT...: holds the user's command where it first opens the file, and attaches bob's disk.
 attach_during() {
     local held
 
     rm -f trace
     (
         tracer=(strace -o trace -P "$1" -e trace=openat -e inject=openat:signal=STOP:when=1)
-        as bob "${@:2}"
+        as "${@:2}"
     ) 3>&- &
     held=$!
     eventually 60 tc1 -- grep -s 'stopped by SIGSTOP' trace
     as bob vm disk attach lab spare
     [ "$(disks_of ci | grep -c spare)" = 1 ]
-    pkill -CONT -f "^$TOP_BUILDDIR/cli/tccpctl .*$(cat id) --identity bob.key"
+    pkill -CONT -f "^$TOP_BUILDDIR/cli/tccpctl .*$(cat id) --identity $2.key"
     wait "$held"
 }
 
@@ -336,7 +336,7 @@ loses_coordinator() {
     as bob vm disk detach lab spare
     as bob vm owner add lab ci.key.pub --role admin
     # The key's file is read after the VM.
-    attach_during "$PWD/ci.key.pub" vm owner remove lab "$PWD/ci.key.pub"
+    attach_during "$PWD/ci.key.pub" bob vm owner remove lab "$PWD/ci.key.pub"
     [[ $(disks_of ci) != *spare* ]]
 }
 
@@ -346,7 +346,7 @@ loses_coordinator() {
     as bob vm disk detach lab spare
     as bob vm owner add lab ci.key.pub --role admin
     id=$(as bob vm get lab -o json | jq -r .vm)
-    attach_during "$perimeter/home-bob/.local/state/tccp/owners/$id" vm owner remove --all ci.key.pub
+    attach_during "$perimeter/home-bob/.local/state/tccp/owners/$id" bob vm owner remove --all ci.key.pub
     [[ $(disks_of ci) != *spare* ]]
 }
 
@@ -371,4 +371,12 @@ loses_coordinator() {
         [[ $(disks_of ci) != *spare* ]]
     done
     as bob vm disk attach lab spare --if-needed -o json | jq -e '.changed == false'
+}
+
+@test "a disk that is attached while an owner leaves the VM does not keep that owner" {
+    as bob vm disk detach lab spare
+    as bob vm owner add lab ci.key.pub --role admin
+    cp ci.key.pub leaver.pub
+    attach_during "$PWD/leaver.pub" ci vm owner remove lab "$PWD/leaver.pub" --owner bob --yes
+    [[ $(disks_of ci) != *spare* ]]
 }
