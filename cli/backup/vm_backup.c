@@ -304,8 +304,8 @@ const struct cli_command vm_backup_commands[] = {
      "NAME.launch in the image's directory. The backup is signed by --identity for --perimeter, so "
      "give the ones with which you will run `vm import`.\n"
      "Every block is verified, but nothing proves that the files are the latest. The command exits "
-     "with status 3 if they were changed. The backup does not have the VM's policy, networks, "
-     "firewall rules or added kernel profiles.\n"
+     "with status 3 if they were changed. The backup does not have the VM's snapshots, policy, "
+     "networks, firewall rules or added kernel profiles.\n"
      "Example:\n"
      "  tccpctl vm rescue --from-nodes web --out backup\n"
      "  tccpctl vm rescue disks/* --image web --out backup",

@@ -101,7 +101,8 @@ enum exit_code vm_disk_discard(struct cli *cli)
                            "written or discarded",
                            "no copy has the id %s", word);
     }
-    CLI_TRY(confirm(cli, "Discard %s", known_copy_title(copy).text));
+    CLI_TRY(
+        confirm(cli, "Discard %s, with any snapshots that it has", known_copy_title(copy).text));
     session_begin_anew(session);
     CLI_TRY(known_copy_discard(session, copy));
     note(cli, "discarded: the files are erased in %d days, or sooner if space runs short",

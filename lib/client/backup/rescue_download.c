@@ -115,6 +115,8 @@ static void omissions_warn(const struct client_context *client, const struct dow
                         known_copy_title(copy).text);
         }
     }
+    client_note(client, "the backup will have no snapshots; if a disk has any that you need, "
+                        "rescue each with --nth-snapshot");
 }
 
 /* The backup's file system has to be large anyway, which /tmp may not be. */

@@ -211,7 +211,7 @@ is_refused() {
     is_refused vm launch image --name spare --again
     [ "$(customer vm rescue --from-nodes spare --out second -o json | jq -c .second_disks)" = '["extra"]' ]
     run -0 customer vm rescue --from-nodes "$(copies spare '.[] | select(.disk == null).copy')" --out boot-only
-    [[ $output == *"will lack"*extra* ]]
+    [[ $output == *"will lack"*extra*"no snapshots"*--nth-snapshot* ]]
     refute compgen -G '*.download.*'
     customer vm import second --name spare --wait
     boots_as spare 2
