@@ -126,6 +126,11 @@ class Driver:
         disk = self.model.disks[name]
         option = "" if disk.serial == "boot" else f"--disk {disk.serial}"
         vm_id = self.settle(self.model.vm_of(name))
+        if (name, snapshot) in self.owner.left_behind:
+            # It cannot be restored in place, but a rescue must still read it.
+            rescued = self.cloud.unseal(self.owner.rescue_snapshot(name, snapshot))
+            compare(f"the snapshot {snapshot} of {name}", rescued.get(disk.serial), disk.snapshots[snapshot])
+            return SKIPPED
         try:
             return self.cloud.customer(f"vm snapshot restore {vm_id} {snapshot} {option} --yes {WAIT}")
         except Refused as refusal:

@@ -24,6 +24,8 @@ class Owner:
         # These have not been started since a recovery. If one ran through it, and then ends before its next
         # checkpoint, the coordinator remembers an earlier writer.
         self.carried_over: set[str] = set()
+        # For a disk and a snapshot that its replacement lacks: the copy that has the snapshot, and its position there.
+        self.left_behind: dict[tuple[str, str], tuple[str, int]] = {}
         self.rescue_count = 0
 
     def launch(self, vm: str, verb: str, image: str, name: str, options: str = "") -> None:
@@ -60,15 +62,26 @@ class Owner:
 
     def rescue(self, disk: str) -> str:
         """Returns the directory of a backup of that disk."""
+        return self.rescue_copy(self.latest_copies([disk])[0])
+
+    def rescue_snapshot(self, disk: str, snapshot: str) -> str:
+        copy, position = self.left_behind[disk, snapshot]
+        return self.rescue_copy(copy, f"--nth-snapshot {position}")
+
+    def rescue_copy(self, copy: str, options: str = "") -> str:
         self.rescue_count += 1
         backup = f"rescued{self.rescue_count}"
-        self.run(f"vm rescue --from-nodes {self.latest_copies([disk])[0]} --out {backup}")
+        self.run(f"vm rescue --from-nodes {copy} {options} --out {backup}")
         return backup
 
     def replace(self, name: str) -> None:
-        """Replaces a forgotten disk of another epoch by a rescued copy, which has no snapshots."""
+        """Replaces a forgotten disk by a rescued copy. Its snapshots stay with the original's files."""
         disk = self.model.disks[name]
-        backup = self.rescue(name)
+        original = self.latest_copies([name])[0]
+        backup = self.rescue_copy(original)
+        held = [snapshot for snapshot in disk.snapshots if (name, snapshot) not in self.left_behind]
+        for position, snapshot in enumerate(reversed(held), 1):
+            self.left_behind[name, snapshot] = original, position
         if disk.serial == "boot":
             self.restore_backup(backup, name, backup)
             self.model.roles.pop(name, None)

@@ -31,7 +31,7 @@ load sequences
 @test "a recovery that forgets a rekey loses no data" {
     only_with_all
     "$sequence" closed 'launch v n1; add v d; write d 0 1; upload v e; share v admin; backup b; rekey v; write v 3 5;
-        write d 1 6; upload v g; lose; recover b'
+        snapshot v s; write v 0 7; snapshot v t; write d 1 6; upload v g; lose; recover b'
 }
 
 @test "a VM that the backup lacks gets its own disks back, and a drain overwrites nothing" {
