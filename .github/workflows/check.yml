@@ -23,7 +23,12 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
-      - run: build-aux/install-packages build
+      - run: build-aux/install-packages build && apt-get install -y --no-install-recommends ca-certificates
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: build-aux/install-gcc
       - run: chown -R nobody .
       - name: make check-unit
         run: |
@@ -59,6 +64,11 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: build-aux/install-gcc
       - run: ./check ${{ matrix.option }}
       - if: failure()
         uses: actions/upload-artifact@v4
