@@ -48,7 +48,8 @@ build_plain()
 # build_fuzzers PROGRAM...
 build_fuzzers()
 {
-    build_configure "$fuzz" "-O1 -g1" --enable-fuzz CC=clang && limited make -C "$fuzz" -j"$jobs" fuzzers "FUZZ_TARGETS=$*"
+    build_configure "$fuzz" "-O1 -g1" --enable-fuzz CC=clang-22 &&
+        limited make -C "$fuzz" -j"$jobs" fuzzers "FUZZ_TARGETS=$*"
 }
 
 # --- running ---

@@ -1,4 +1,4 @@
-# A target per parser. With --enable-fuzz (CC=clang) libFuzzer drives them; otherwise they replay fuzz/corpus/NAME.
+# A target per parser. With --enable-fuzz (CC=clang-22) libFuzzer drives them; otherwise they replay fuzz/corpus/NAME.
 # To add one: a file fuzz_NAME.c, a corpus, and four lines here.
 FUZZ_TARGETS =
 check_PROGRAMS += $(FUZZ_TARGETS)

@@ -189,6 +189,7 @@ static enum exit_code session_open(struct hardware_token *token)
                       "%s the URI",
                       search.match_count == 0 ? "no token matches" : "several tokens match");
     }
+    ASSERT(token->module);
     return result_check(
         token, "open a session",
         token->module->C_OpenSession(token->slot, CKF_SERIAL_SESSION, NULL, NULL, &token->session));

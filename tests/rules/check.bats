@@ -164,11 +164,11 @@ ran() {
     git -c user.name=test -c user.email=test@example.org commit -qm release
     git rev-parse HEAD >>tests/support/releases
     echo text | tee edited >added
-    files=$'added\nedited\nsame'
-    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$files")" = $'added\nedited' ]
-    [ "$(TCCP_CHECK_LEVEL=all build_files_to_lint <<<"$files")" = "$files" ]
+    candidates=$'added\nedited\nsame'
+    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = $'added\nedited' ]
+    [ "$(TCCP_CHECK_LEVEL=all build_files_to_lint <<<"$candidates")" = "$candidates" ]
     touch .clang-tidy
-    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$files")" = "$files" ]
+    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
 }
 
 @test "a large machine runs eight tests at a time" {
@@ -281,7 +281,7 @@ END
     echo '#define DIVISOR 1' >divisor.h
     printf '%s\n' '#include "divisor.h"' 'int part(int whole) { int divisor = DIVISOR; return whole / divisor; }' >part.c
     "$TOP_SRCDIR/build-aux/lint-c" part.c
-    program bin/clang-tidy <<<'exit 9'
+    program bin/clang-tidy-22 <<<'exit 9'
     PATH=$PWD/bin:$PATH "$TOP_SRCDIR/build-aux/lint-c" part.c
     LINT_SETTINGS=other PATH=$PWD/bin:$PATH run -9 "$TOP_SRCDIR/build-aux/lint-c" part.c
     echo '#define DIVISOR 0' >divisor.h

@@ -8,7 +8,7 @@
 TEST(only_a_variable_that_exists_and_keeps_the_request_counts)
 {
     char path[] = "/tmp/tccp-reset-XXXXXX";
-    OWN(fd) int variables = open(mkdtemp(path), O_DIRECTORY | O_CLOEXEC);
+    OWN(fd) int variables = mkdtemp(path) ? open(path, O_DIRECTORY | O_CLOEXEC) : -1;
     OWN(fd) int file = -1;
     uint8_t stored[8];
 
