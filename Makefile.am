@@ -3,7 +3,8 @@
 
 # ./check says WERROR=-Werror.
 WERROR =
-AM_CFLAGS = -std=gnu11 $(TCCP_WARNINGS) $(TCCP_HARDENING) $(WERROR)
+TCCP_LANGUAGE = -std=gnu23 $(TCCP_ZERO_INIT)
+AM_CFLAGS = $(TCCP_LANGUAGE) $(TCCP_WARNINGS) $(TCCP_HARDENING) $(WERROR)
 AM_CPPFLAGS = -D_GNU_SOURCE $(TCCP_FORTIFY) -I$(top_srcdir) -isystem $(top_builddir) -isystem $(top_builddir)/proto \
 	$(PROTOBUF_C_CFLAGS) $(CRYPTO_CFLAGS)
 AM_LDFLAGS = $(TCCP_LDHARDENING)
@@ -137,11 +138,11 @@ find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli web appliance demo
 format:
 	$(find_c_files) | xargs -n 100 -P $(CORES) clang-format -i
 
-# Every file gets the same flags, without those for hardening, which clang 14 rejects. Editors also need the generated
+# Every file gets the same flags, without those for hardening, which clang tools may reject. Editors also need the generated
 # headers.
 compile_commands.json: $(BUILT_SOURCES)
 	$(AM_V_GEN)($(find_c_files)) | LC_ALL=C sort | $(top_srcdir)/build-aux/compile-commands '$(abs_top_srcdir)' \
-		$(CC) $(DEFAULT_INCLUDES) $(TCCP_ALL_CPPFLAGS) $(CPPFLAGS) -std=gnu11 $(TCCP_WARNINGS) $(CFLAGS) >$@
+		$(CC) $(DEFAULT_INCLUDES) $(TCCP_ALL_CPPFLAGS) $(CPPFLAGS) -std=gnu23 $(TCCP_WARNINGS) $(CFLAGS) >$@
 
 # Reports what has run in this directory since it was built. Tests and generated code are not counted.
 coverage:

@@ -8,6 +8,29 @@ AM_INIT_AUTOMAKE([1.16 foreign subdir-objects parallel-tests no-dist-gzip dist-x
 AM_SILENT_RULES([yes])
 
 AC_PROG_CC
+
+# The images of closed hosts are built with the older GCC that appliance/packages.lock pins, and the fuzzers with clang.
+AC_ARG_VAR([TCCP_OLDEST_GCC], [the oldest GCC to accept: 16 by default, or 14 for the compiler of Debian 13])
+AS_CASE([${TCCP_OLDEST_GCC:-16}], [14 | 15 | 16], [], [AC_MSG_ERROR([TCCP_OLDEST_GCC must be 14, 15 or 16])])
+AC_MSG_CHECKING([whether $CC is recent enough])
+AC_COMPILE_IFELSE([AC_LANG_PROGRAM([[
+#if defined __clang__ ? __clang_major__ < 22 : __GNUC__ < ${TCCP_OLDEST_GCC:-16}
+#error The compiler is too old.
+#endif
+]])], [AC_MSG_RESULT([yes])], [
+  AC_MSG_RESULT([no])
+  AC_MSG_ERROR([GCC ${TCCP_OLDEST_GCC:-16} or later is needed, but $CC is version $($CC -dumpversion). Put a newer gcc first on PATH, or run build-aux/install-gcc.])])
+
+# Since GCC 15, an initializer leaves the bytes of a union beyond the initialized member as they were, and
+# -ftrivial-auto-var-init does not cover what is assigned through a pointer. Compilers without this option clear them.
+AC_MSG_CHECKING([whether $CC has -fzero-init-padding-bits])
+saved_CFLAGS=$CFLAGS
+CFLAGS="$CFLAGS -fzero-init-padding-bits=all"
+AC_COMPILE_IFELSE([AC_LANG_PROGRAM()], [TCCP_ZERO_INIT=-fzero-init-padding-bits=all; AC_MSG_RESULT([yes])],
+  [TCCP_ZERO_INIT=; AC_MSG_RESULT([no])])
+CFLAGS=$saved_CFLAGS
+AC_SUBST([TCCP_ZERO_INIT])
+
 AM_PROG_AR
 AC_PROG_RANLIB
 AC_PROG_AWK
@@ -21,7 +44,7 @@ AC_ARG_ENABLE([sanitize],
 AC_ARG_ENABLE([coverage],
   [AS_HELP_STRING([--enable-coverage], [build for gcov coverage reports])])
 AC_ARG_ENABLE([fuzz],
-  [AS_HELP_STRING([--enable-fuzz], [build the fuzz targets with libFuzzer (needs CC=clang); without it they replay their corpus])])
+  [AS_HELP_STRING([--enable-fuzz], [build the fuzz targets with libFuzzer (needs CC=clang-22); without it they replay their corpus])])
 
 PKG_CHECK_MODULES([LIBUV], [libuv >= 1.44])
 # tcd corrects libraft from the inside, so another version may compile and still be wrong. This test comes first because
@@ -86,7 +109,7 @@ AS_IF([test "x$enable_coverage" = xyes], [
   TCCP_HARDENING="$TCCP_HARDENING --coverage"
   TCCP_LDHARDENING="$TCCP_LDHARDENING --coverage"])
 AS_IF([test "x$enable_fuzz" = xyes], [
-  # clang 14 has -ftrivial-auto-var-init=zero only under protest; and a fuzzer should see what is uninitialised.
+  # A fuzzer should see what is uninitialized, so this leaves out -ftrivial-auto-var-init.
   TCCP_HARDENING="-fstack-protector-strong -fPIE -fsanitize=fuzzer-no-link,address,undefined \
 -fno-sanitize-recover=all -fno-omit-frame-pointer"
   TCCP_LDHARDENING="$TCCP_LDHARDENING -fsanitize=address,undefined"

@@ -30,7 +30,7 @@ appliance_init_tccp_init_SOURCES = %D%/init/main.c
 appliance_init_tccp_init_LDADD = $(LINK_INIT)
 # It is static, and so cannot have the sanitizers that AM_CFLAGS may ask for.
 appliance_init_early_init_SOURCES = %D%/init/early.c
-appliance_init_early_init_CFLAGS = -std=gnu11 $(TCCP_WARNINGS) -fstack-protector-strong $(WERROR)
+appliance_init_early_init_CFLAGS = $(TCCP_LANGUAGE) $(TCCP_WARNINGS) -fstack-protector-strong $(WERROR)
 appliance_init_early_init_LDFLAGS = -static
 
 noinst_LIBRARIES += appliance/host/libhost.a

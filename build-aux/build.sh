@@ -70,13 +70,13 @@ build_dependency_files()
 )
 
 # build_configure FOLDER CFLAGS [option of configure...]: configures FOLDER, unless it is configured so already.
-# Objects made with other options are thrown away.
+# Objects made with another compiler or other options are thrown away.
 build_configure()
 {
     local folder=$1 flags=$2 wanted
 
     shift 2
-    wanted="CC=$(build_compiler) CFLAGS=$flags $*"
+    wanted="CC=$(build_compiler) $(gcc -dumpfullversion) CFLAGS=$flags $*"
     mkdir -p "$folder" || return
     if [ -f "$folder/config.status" ] && [ "$(cat "$folder/.configured" 2>/dev/null)" = "$wanted" ]; then
         return

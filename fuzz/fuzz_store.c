@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 enum { FORGES = 1, IS_CLOSED = 2, WRITER_SHIFT = 2, FORGED_RECORDS_MAX = 32, WRITES = 12 };
 
-static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
+[[gnu::nonstring]] static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
 
 static void forge_records(struct store_folder *folder, const struct store_keys *keys,
                           struct store_head head)

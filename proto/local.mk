@@ -20,7 +20,7 @@ PROTO_SCHEMAS = \
 noinst_LIBRARIES += proto/libproto.a
 nodist_proto_libproto_a_SOURCES = $(PROTO_SCHEMAS:.proto=.pb-c.c) $(PROTO_SCHEMAS:.proto=.pb-c.h)
 # Generated code is not ours to warn about.
-proto_libproto_a_CFLAGS = -std=gnu11 $(TCCP_HARDENING)
+proto_libproto_a_CFLAGS = $(TCCP_LANGUAGE) $(TCCP_HARDENING)
 BUILT_SOURCES += $(nodist_proto_libproto_a_SOURCES)
 CLEANFILES += $(nodist_proto_libproto_a_SOURCES)
 

@@ -37,7 +37,8 @@ programs_compile()
     # shellcheck disable=SC2016  # the inner shell and make expand it
     quietly compiler_run "$root" sh -ec '
         autoreconf --force --install
-        ./configure --prefix=/usr --sysconfdir=/etc --localstatedir=/var --disable-dependency-tracking CFLAGS=-O2
+        ./configure --prefix=/usr --sysconfdir=/etc --localstatedir=/var --disable-dependency-tracking CFLAGS=-O2 \
+            TCCP_OLDEST_GCC=14
         echo "generated: \$(BUILT_SOURCES)" | make -f Makefile -f - generated
         make "$@"' sh "-j$cores" "${targets[@]}" || die "The programs did not compile."
     (cd "$root/src" && cp --parents "${targets[@]}" "$3")

@@ -5,7 +5,7 @@
 #include <string.h>
 
 enum { PATH_KEY_SIZE = 8, MAGIC_SIZE = 16 };
-static const uint8_t magic[MAGIC_SIZE] = "tccp-files\0\0\0\0\0\1";
+[[gnu::nonstring]] static const uint8_t magic[MAGIC_SIZE] = "tccp-files\0\0\0\0\0\1";
 
 static const uint8_t *entry_at(const struct file_set *set, size_t index)
 {

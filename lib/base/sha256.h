@@ -8,7 +8,7 @@ enum { SHA256_SIZE = 32 };
 
 /* A SHA-256 value, or any other 32-byte identifier. */
 struct digest {
-    uint8_t bytes[SHA256_SIZE];
+    [[gnu::nonstring]] uint8_t bytes[SHA256_SIZE];
 };
 
 struct digest sha256(struct view view);

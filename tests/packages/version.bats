@@ -98,3 +98,12 @@ commit_of()
     [ "$status" != 0 ]
     [[ $output == *"libraft 0.22.1 is needed, but found 0.22.2."* ]]
 }
+
+@test "configure refuses Debian's own compiler, and says how to get a newer one" {
+    [ ! -e "$TOP_SRCDIR/config.status" ] || skip "the source tree is configured itself"
+    run "$TOP_SRCDIR/configure" -q --disable-dependency-tracking --no-create CC=gcc-12
+    [ "$status" != 0 ]
+    [[ $output == *"GCC 16 or later is needed, but gcc-12 is version 12."*build-aux/install-gcc* ]]
+    run "$TOP_SRCDIR/configure" -q --disable-dependency-tracking --no-create CC=gcc-12 TCCP_OLDEST_GCC=14
+    [[ $output == *"GCC 14 or later is needed"* ]]
+}

@@ -539,7 +539,7 @@ rule_headers_compile_alone()
     (cd "$built" && sources | grep -E '^(lib|tcd|nodeagent|appliance|cli|web)/.*\.h$' |
         grep -vxFf <(includes | awk '$1 ~ /\.c$/ && !seen[$1]++ { print $4 }') | while read -r header; do
         # shellcheck disable=SC2086  # a list of flags
-        ${TCCP_CC:-gcc} -std=gnu11 $TCCP_CPPFLAGS -fsyntax-only -x c "$top/$header" >/dev/null 2>&1 ||
+        ${TCCP_CC:-gcc} -std=gnu23 $TCCP_CPPFLAGS -fsyntax-only -x c "$top/$header" >/dev/null 2>&1 ||
             printf '%s: does not compile on its own\n' "$header"
     done)
 }

@@ -48,7 +48,7 @@ fresh_tree()
 archive()
 {
     rm -f "$built/lib/base/libbase.a"
-    gcc -w -std=gnu11 -D_GNU_SOURCE -I"$top" -c "$top/$1" -o "$built/lib/base/lib_base_libbase_a-${1##*/}.o" &&
+    gcc -w -std=gnu23 -D_GNU_SOURCE -I"$top" -c "$top/$1" -o "$built/lib/base/lib_base_libbase_a-${1##*/}.o" &&
         mv "$built/lib/base/lib_base_libbase_a-${1##*/}.o" "$built/lib/base/lib_base_libbase_a-$(basename "$1" .c).o" &&
         ar cr "$built/lib/base/libbase.a" "$built"/lib/base/*.o
 }

@@ -219,7 +219,7 @@ TESTS += %D%/cluster/clock.bats
 check_DATA += tests/support/tools/wall_clock.so
 CLEANFILES += tests/support/tools/wall_clock.so last-port
 tests/support/tools/wall_clock.so: tests/support/tools/wall_clock.c
-	$(AM_V_CC)$(MKDIR_P) tests/support && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
+	$(AM_V_CC)$(MKDIR_P) tests/support && $(CC) $(TCCP_LANGUAGE) -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 check_PROGRAMS += tests/support/tools/boot_log
 tests_support_tools_boot_log_SOURCES = tests/support/tools/boot_log.c tests/support/tpm/ima_log.c tests/support/tpm/ima_log.h
 tests_support_tools_boot_log_LDADD = $(LINK_DAEMON) $(LINK_ATTEST)
@@ -261,7 +261,7 @@ LONG_TESTS += %D%/keys/rotation_closed.bats %D%/keys/rotation_faults.bats
 check_DATA += tests/support/tools/die_at_sync.so
 CLEANFILES += tests/support/tools/die_at_sync.so
 tests/support/tools/die_at_sync.so: tests/support/tools/die_at_sync.c
-	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
+	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) $(TCCP_LANGUAGE) -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 
 # Networks and quotas, without guests.
 TESTS += %D%/networks/networks.bats
@@ -341,7 +341,7 @@ TESTS += %D%/closed_hosts/site_apply.bats
 check_DATA += tests/support/tools/memory_lock.so
 CLEANFILES += tests/support/tools/memory_lock.so
 tests/support/tools/memory_lock.so: tests/support/tools/memory_lock.c
-	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
+	$(AM_V_CC)$(MKDIR_P) $(@D) && $(CC) $(TCCP_LANGUAGE) -D_GNU_SOURCE -O2 -Wall -Wextra -shared -fPIC -o $@ $<
 TESTS += %D%/disks/vm_rescue.bats
 TESTS += %D%/recovery/forgotten_disks.bats
 

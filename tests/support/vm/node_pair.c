@@ -10,8 +10,9 @@
 enum { UID_FIRST = 714000 };
 
 const struct digest pair_vm_id = {{0xcc, 3}};
-const uint8_t pair_key[MIGRATION_KEY_SIZE] = "a key that both sides agree upon";
-const uint8_t pair_other_key[MIGRATION_KEY_SIZE] = "a key that the other side lacks!";
+[[gnu::nonstring]] const uint8_t pair_key[MIGRATION_KEY_SIZE] = "a key that both sides agree upon";
+[[gnu::nonstring]] const uint8_t pair_other_key[MIGRATION_KEY_SIZE] =
+    "a key that the other side lacks!";
 
 int pair_group_open(void **state)
 {

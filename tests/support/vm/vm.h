@@ -13,7 +13,8 @@
 
 enum { VM_NOW_S = 1700000000, VM_TICKET_EXPIRY_S = VM_NOW_S + 3600 };
 
-static const uint8_t vm_entropy[HPKE_ENTROPY_SIZE] = "not random; enough for a test...";
+[[gnu::nonstring]] static const uint8_t vm_entropy[HPKE_ENTROPY_SIZE] =
+    "not random; enough for a test...";
 
 struct vm_fixture {
     struct private_key *tc_sign, *tc_kem, *cust_sign, *tk_sign, *tk_kem, *stranger, *peer_sign,

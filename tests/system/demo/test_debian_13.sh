@@ -72,7 +72,8 @@ in_root()
         pivot_root . mnt
         umount --lazy /mnt
         cd /src
-        exec env -i PATH=/usr/sbin:/usr/bin HOME=/root MAKEFLAGS=WERROR=-Werror bash -ec "$2; exit"' \
+        exec env -i PATH=/usr/sbin:/usr/bin HOME=/root MAKEFLAGS=WERROR=-Werror TCCP_OLDEST_GCC=14 \
+            bash -ec "$2; exit"' \
         in_root "$root" "${!#}"
 }
 

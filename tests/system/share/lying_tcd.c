@@ -24,7 +24,8 @@ WRAP(migration_ticket_make);
 WRAP(node_server_link);
 WRAP(reconciler_tick);
 
-static const uint8_t made_up_key[VM_KEY_SIZE] = "the coordinator has made this up";
+[[gnu::nonstring]] static const uint8_t made_up_key[VM_KEY_SIZE] =
+    "the coordinator has made this up";
 
 /* The VM named "decoy" has no share, so the leader knows all about it. */
 static struct {

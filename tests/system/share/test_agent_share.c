@@ -26,7 +26,7 @@ BEFORE_MAIN(choose_users)
         (void)uv_run(&(world)->loop, UV_RUN_NOWAIT);                                               \
     }
 
-static const uint8_t made_up[VM_KEY_SIZE] = "the coordinator has made this up";
+[[gnu::nonstring]] static const uint8_t made_up[VM_KEY_SIZE] = "the coordinator has made this up";
 
 static struct vm_entry *entry_of(const struct agent_world *world)
 {

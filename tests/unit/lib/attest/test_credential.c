@@ -4,7 +4,8 @@
 
 #include "tests/support/tpm/soft_tpm.h"
 
-static const uint8_t secret[CREDENTIAL_SECRET_SIZE] = "a secret that only one TPM opens";
+[[gnu::nonstring]] static const uint8_t secret[CREDENTIAL_SECRET_SIZE] =
+    "a secret that only one TPM opens";
 static const uint8_t entropy[CREDENTIAL_ENTROPY_SIZE] = "not random at all, but long enough for it";
 static const enum soft_kind kinds[] = {SOFT_P256, SOFT_P384, SOFT_RSA};
 

@@ -4,6 +4,7 @@ UNIT_BASE = \
 	tests/unit/lib/base/test_descriptor \
 	tests/unit/lib/base/test_envelope \
 	tests/unit/lib/base/test_firewall \
+	tests/unit/lib/base/test_initializers \
 	tests/unit/lib/base/test_ip \
 	tests/unit/lib/base/test_ip_range \
 	tests/unit/lib/base/test_log_limit \
@@ -29,5 +30,6 @@ tests_unit_lib_base_test_table_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_log_limit_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_plain_text_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_firewall_LDADD = $(LINK_BASE) $(LINK_TEST)
+tests_unit_lib_base_test_initializers_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_ip_LDADD = $(LINK_BASE) $(LINK_TEST)
 tests_unit_lib_base_test_ip_range_LDADD = $(LINK_BASE) $(LINK_TEST)

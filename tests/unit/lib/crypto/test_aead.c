@@ -4,8 +4,8 @@
 #include "lib/crypto/aead_context.h"
 #include "tests/support/base/hex.h"
 
-static const uint8_t key[AEAD_KEY_SIZE] = "an AES key of exactly 32 bytes..";
-static const uint8_t nonce[AEAD_NONCE_SIZE] = "twelve bytes";
+[[gnu::nonstring]] static const uint8_t key[AEAD_KEY_SIZE] = "an AES key of exactly 32 bytes..";
+[[gnu::nonstring]] static const uint8_t nonce[AEAD_NONCE_SIZE] = "twelve bytes";
 
 TEST(anything_changed_is_refused)
 {

@@ -3,7 +3,8 @@
 #include "lib/crypto/curve25519.h"
 #include "lib/crypto/hpke.h"
 
-static const uint8_t entropy[HPKE_ENTROPY_SIZE] = "not random; enough for a test...";
+[[gnu::nonstring]] static const uint8_t entropy[HPKE_ENTROPY_SIZE] =
+    "not random; enough for a test...";
 
 TEST(a_point_of_small_order_agrees_on_nothing)
 {

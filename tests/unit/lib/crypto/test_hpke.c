@@ -3,7 +3,8 @@
 #include "tests/support/base/hex.h"
 #include "tests/vectors/hpke_vectors.h"
 
-static const uint8_t entropy[HPKE_ENTROPY_SIZE] = "not random at all, but enough...";
+[[gnu::nonstring]] static const uint8_t entropy[HPKE_ENTROPY_SIZE] =
+    "not random at all, but enough...";
 
 struct fixture {
     struct private_key *key, *other;

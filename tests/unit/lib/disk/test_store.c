@@ -10,7 +10,7 @@
 
 enum { BLOCK = STORE_BLOCK_SIZE, MIB = 1 << 20, SMALL_LOG = 32 * BLOCK };
 
-static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
+[[gnu::nonstring]] static const uint8_t key[STORE_KEY_SIZE] = "the key of a layer, of 32 bytes.";
 
 static struct {
     struct store_folder folder, kept;

@@ -13,7 +13,7 @@
 
 #define KEY "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g"
 
-static const uint8_t vm_key[32] = "thirty-two bytes that are a key.";
+[[gnu::nonstring]] static const uint8_t vm_key[32] = "thirty-two bytes that are a key.";
 
 static enum status build(const char *host_name, const char *ssh_keys)
 {

@@ -276,7 +276,8 @@ TEST(an_order_says_what_was_put_into_it)
 
 /* --- orders with the customer's request --- */
 
-static const uint8_t made_up_key[VM_KEY_SIZE] = "the coordinator has made this up";
+[[gnu::nonstring]] static const uint8_t made_up_key[VM_KEY_SIZE] =
+    "the coordinator has made this up";
 static const char passphrase[VM_PASSPHRASE_SIZE] = "of the image";
 
 /* What a leader puts into an order, and what the node has made of it. It points into itself. */

@@ -17,8 +17,8 @@
 
 enum { QUOTED = 0x4ff, DER_SIZE_MAX = 4096 };
 
-static const uint8_t nonce_a[SHA256_SIZE] = "a nonce of the verifier's making",
-                     nonce_b[SHA256_SIZE];
+[[gnu::nonstring]] static const uint8_t nonce_a[SHA256_SIZE] = "a nonce of the verifier's making";
+static const uint8_t nonce_b[SHA256_SIZE];
 static const uint8_t entropy[CREDENTIAL_ENTROPY_SIZE] = "fresh in a coordinator, fixed here";
 static const struct digest credential = {"the secret that proves AK and EK"};
 

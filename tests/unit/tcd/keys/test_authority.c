@@ -23,8 +23,10 @@
 
 enum { MASK = 1 << AUTHORITY_CAP_PCR | 0xff, FILE_SIZE_MAX = 1 << 16 };
 
-static const uint8_t seed_bytes[CLUSTER_SEED_SIZE] = "32 bytes that no other file has.";
-static const uint8_t fresh[HPKE_ENTROPY_SIZE] = "entropy of one sealing, not more";
+[[gnu::nonstring]] static const uint8_t seed_bytes[CLUSTER_SEED_SIZE] =
+    "32 bytes that no other file has.";
+[[gnu::nonstring]] static const uint8_t fresh[HPKE_ENTROPY_SIZE] =
+    "entropy of one sealing, not more";
 
 static struct scope scope_of(uint8_t perimeter, uint64_t epoch)
 {
