@@ -1,5 +1,7 @@
 #include "lib/image/disk_layout.h"
 
+#include <stdckdint.h>
+
 #include "lib/base/arithmetic.h"
 #include "lib/base/fields.h"
 #include "lib/image/disk_format.h"
@@ -17,7 +19,7 @@ static uint64_t size_of(uint64_t count, uint64_t unit)
 {
     uint64_t size;
 
-    return __builtin_mul_overflow(count, unit, &size) ? UINT64_MAX : size;
+    return ckd_mul(&size, count, unit) ? UINT64_MAX : size;
 }
 
 /* UEFI 2.10, section 5.3. */

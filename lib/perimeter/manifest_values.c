@@ -4,6 +4,7 @@
 #include "lib/base/typed.h"
 #include "lib/perimeter/manifest_text_private.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,8 +39,8 @@ enum status number_set(const struct parser *parser, const struct word *word, uin
     for (size_t i = 0; i < word->text.size; i++) {
         uint8_t digit = word->text.data[i];
 
-        if (digit < '0' || digit > '9' || __builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, (uint64_t)(digit - '0'), &value)) {
+        if (digit < '0' || digit > '9' || ckd_mul(&value, value, 10) ||
+            ckd_add(&value, value, (uint64_t)(digit - '0'))) {
             return parser_fail(parser, word->column, "not a number");
         }
     }

@@ -4,6 +4,7 @@
 #include "lib/perimeter/root.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 void perimeter_memory_print(const struct perimeter_memory *memory,
@@ -29,9 +30,8 @@ static enum status number_read(struct reader *reader, char end, uint64_t *ret_nu
             *ret_number = number;
             return STATUS_OK;
         }
-        if (byte < '0' || byte > '9' || (digits && number == 0) ||
-            __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, (uint64_t)(byte - '0'), &number)) {
+        if (byte < '0' || byte > '9' || (digits && number == 0) || ckd_mul(&number, number, 10) ||
+            ckd_add(&number, number, (uint64_t)(byte - '0'))) {
             return STATUS_MALFORMED;
         }
         digits++;

@@ -1,5 +1,6 @@
 #include "lib/predict/pe_image.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 
 /* Microsoft PE and COFF specification, revision 11: sizes, values and offsets of the headers. */
@@ -110,7 +111,7 @@ static enum status section_parse(const struct pe_image *image, const struct boun
         return malformed(refusal, "a section does not lie in the file");
     }
     if (section.address < image->headers_size ||
-        __builtin_add_overflow(section.address, section.memory_size, &memory_end) ||
+        ckd_add(&memory_end, section.address, section.memory_size) ||
         memory_end > bounds->image_size) {
         return malformed(refusal, "a section does not lie in the image's memory");
     }

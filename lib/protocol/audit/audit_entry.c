@@ -2,6 +2,7 @@
 
 #include "lib/base/text.h"
 
+#include <stdckdint.h>
 #include <string.h>
 
 static uint64_t read_number(struct reader *reader)
@@ -35,9 +36,8 @@ static uint64_t number_of_text(struct view text)
     uint64_t number = 0;
 
     for (size_t i = 0; text.data && i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9' ||
-            __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, text.data[i] - '0', &number)) {
+        if (text.data[i] < '0' || text.data[i] > '9' || ckd_mul(&number, number, 10) ||
+            ckd_add(&number, number, text.data[i] - '0')) {
             return 0;
         }
     }
