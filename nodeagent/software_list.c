@@ -19,8 +19,9 @@
 enum { NOBODY = 65534 };
 
 #define LAUNCHER_CONFIG_PATH "/etc/tccp/launcher.conf"
+#define LOADER_CONFIG_PATH "/etc/ld.so.conf"
 #define QEMU_PATH "/usr/bin/qemu-system-x86_64"
-/* The loader's own, and those of a usual /etc/ld.so.conf. */
+/* The loader's own directories, and the usual ones in case its configuration cannot be read. */
 #define LIBRARY_DIRECTORIES                                                                        \
     "/usr/local/lib/x86_64-linux-gnu:/usr/local/lib:/lib/x86_64-linux-gnu:"                        \
     "/usr/lib/x86_64-linux-gnu:/lib64:/usr/lib64:/lib:/usr/lib"
@@ -187,6 +188,57 @@ static void kernel_modules_add(struct found *found, const char *directory)
 
 /* --- libraries --- */
 
+/* A line of the loader's configuration names a directory, or includes further files. */
+static void loader_line_add(struct found *directories, struct found *files, const char *file,
+                            char *line)
+{
+    static const char blanks[] = " \t\r\n";
+    char copy[PATH_MAX], *rest;
+    size_t length;
+
+    line[strcspn(line, "#")] = '\0';
+    line += strspn(line, blanks);
+    length = strcspn(line, blanks);
+    if (view_equal((struct view){(const uint8_t *)line, length}, view_string("include"))) {
+        (void)snprintf(copy, sizeof copy, "%s", file);
+        const char *parent = dirname(copy);
+
+        for (const char *pattern = strtok_r(line + length, blanks, &rest); pattern;
+             pattern = strtok_r(NULL, blanks, &rest)) {
+            matches_add(files, pattern[0] == '/' ? "" : parent, pattern);
+        }
+    } else if (line[0] == '/') {
+        length = strlen(line);
+        while (strchr(blanks, line[length - 1])) {
+            length--;
+        }
+        (void)found_add(directories, "%.*s", (int)length, line);
+    }
+}
+
+static void loader_directories_add(struct found *directories, const char *config)
+{
+    OWN(found) struct found files = {0};
+    char *line = NULL;
+    size_t size = 0;
+
+    (void)found_add(&files, "%s", config);
+    /* The list grows while it is walked. It has each file once, so a cycle of includes ends. */
+    for (size_t i = 0; i < files.count; i++) {
+        FILE *file = fopen(files.paths[i], "re");
+
+        if (!file) {
+            continue;
+        }
+        while (getline(&line, &size, file) > 0) {
+            loader_line_add(directories, &files, files.paths[i], line);
+        }
+        (void)fclose(file);
+    }
+    free(line);
+    directories->is_out_of_memory |= files.is_out_of_memory;
+}
+
 /* Adds every match and not only the first, which does not depend on the loader's order. */
 static bool library_search(struct found *found, const char *user, struct view directories,
                            struct view name)
@@ -208,8 +260,20 @@ static bool library_search(struct found *found, const char *user, struct view di
     return is_found;
 }
 
+static bool system_library_search(struct found *found, const char *user,
+                                  const struct found *directories, struct view name)
+{
+    bool is_found = library_search(found, user, view_string(LIBRARY_DIRECTORIES), name);
+
+    for (size_t i = 0; i < directories->count; i++) {
+        is_found |= found_add(found, "%s/%.*s", directories->paths[i], (int)name.size,
+                              (const char *)name.data);
+    }
+    return is_found;
+}
+
 static void libraries_add(struct found *found, const char *user, struct view content,
-                          FILE *warnings)
+                          const struct found *directories, FILE *warnings)
 {
     struct elf_links links;
 
@@ -219,10 +283,9 @@ static void libraries_add(struct found *found, const char *user, struct view con
     for (size_t i = 0; i < links.needed_count; i++) {
         const struct view name = links.needed[i];
         const bool is_found =
-            name.data[0] == '/'
-                ? found_add(found, "%.*s", (int)name.size, (const char *)name.data)
-                : library_search(found, user, links.search_path, name) ||
-                      library_search(found, user, view_string(LIBRARY_DIRECTORIES), name);
+            name.data[0] == '/' ? found_add(found, "%.*s", (int)name.size, (const char *)name.data)
+                                : library_search(found, user, links.search_path, name) ||
+                                      system_library_search(found, user, directories, name);
 
         if (!is_found) {
             (void)fprintf(warnings,
@@ -236,7 +299,9 @@ enum status software_list_make(const struct software_places *places, FILE *warni
                                struct policy *policy)
 {
     OWN(found) struct found found = {0};
+    OWN(found) struct found directories = {0};
 
+    loader_directories_add(&directories, places->loader_config);
     programs_add(&found, places, warnings);
     kernel_modules_add(&found, places->kernel_modules);
     policy->judges_files = true;
@@ -254,9 +319,9 @@ enum status software_list_make(const struct software_places *places, FILE *warni
         }
         digest = sha256(bytes_view(&content));
         TRY(policy_add_file(policy, view_string(path), &digest));
-        libraries_add(&found, path, bytes_view(&content), warnings);
+        libraries_add(&found, path, bytes_view(&content), &directories, warnings);
     }
-    return found.is_out_of_memory ? STATUS_NO_MEMORY : STATUS_OK;
+    return found.is_out_of_memory || directories.is_out_of_memory ? STATUS_NO_MEMORY : STATUS_OK;
 }
 
 /* --- this machine --- */
@@ -299,8 +364,9 @@ enum status software_list_save(const char *directory)
     (void)snprintf(modules, sizeof modules, "/lib/modules/%s", system.release);
     (void)snprintf(path, sizeof path, "%s/" NODE_SOFTWARE_NAME, directory);
     TRY(policy_set_name(policy, view_string("software")));
-    TRY(list_make_unmeasured(&(struct software_places){dirname(own), LAUNCHER_CONFIG_PATH, modules},
-                             policy));
+    TRY(list_make_unmeasured(
+        &(struct software_places){dirname(own), LAUNCHER_CONFIG_PATH, modules, LOADER_CONFIG_PATH},
+        policy));
     TRY(policy_text_print(policy, &text));
     return file_replace(path, bytes_view(&text));
 }

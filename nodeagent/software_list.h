@@ -18,6 +18,7 @@ struct software_places {
     const char *programs;        /* the agent's directory */
     const char *launcher_config; /* may name other programs; need not exist */
     const char *kernel_modules;  /* the directory with modules.dep; need not exist */
+    const char *loader_config;   /* ld.so.conf; need not exist */
 };
 
 /* Adds the files that are installed to the policy, by the paths that IMA would record. Writes a

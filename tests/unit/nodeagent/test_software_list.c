@@ -49,8 +49,8 @@ static struct policy *list_make(void)
 {
     struct policy *policy = policy_new();
 
-    assert_ok(
-        software_list_make(&(struct software_places){".", "launcher.conf", "."}, stderr, policy));
+    assert_ok(software_list_make(&(struct software_places){".", "launcher.conf", ".", "ld.so.conf"},
+                                 stderr, policy));
     return policy;
 }
 
@@ -117,4 +117,25 @@ TEST(kernel_modules_for_nics_are_listed_with_those_that_they_need)
     assert_true(has(policy, "tun.ko.xz"));
     assert_true(has(policy, "modules.dep"));
     assert_false(has(policy, "tunnel4.ko"));
+}
+
+TEST(libraries_in_the_directories_that_the_loader_is_configured_with_are_listed)
+{
+    OWN(policy) struct policy *policy = NULL;
+    char here[PATH_MAX], text[2 * PATH_MAX + 64];
+
+    assert_non_null(getcwd(here, sizeof here));
+    assert_int_equal(mkdir("own libraries", 0700), 0);
+    assert_int_equal(mkdir("unused", 0700), 0);
+    put("own libraries/libc.so.6", "a library that the loader would prefer");
+    put("unused/libc.so.6", "a library in a directory that is commented out");
+    assert_int_equal(symlink("/usr/bin/true", "nodeagent"), 0);
+    put("ld.so.conf", "\ninclude absent *.included\n");
+    (void)snprintf(text, sizeof text,
+                   "include ld.so.conf\n# %s/unused\n  %s/own libraries/ # ours\r\n", here, here);
+    put("first.included", text);
+    policy = list_make();
+    assert_true(has(policy, "own libraries/libc.so.6"));
+    assert_true(has(policy, "/usr/lib/x86_64-linux-gnu/libc.so.6"));
+    assert_false(has(policy, "unused/libc.so.6"));
 }
