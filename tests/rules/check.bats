@@ -169,6 +169,10 @@ ran() {
     [ "$(TCCP_CHECK_LEVEL=all build_files_to_lint <<<"$candidates")" = "$candidates" ]
     touch .clang-tidy
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
+    sha256sum .clang-tidy >build-aux/lint-passed
+    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = $'added\nedited' ]
+    echo 'Checks: "*"' >.clang-tidy
+    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
 }
 
 @test "a large machine runs eight tests at a time" {
