@@ -134,6 +134,7 @@ static struct round *queue_next(const struct node_queue *queue)
 {
     struct round *round = TAILQ_FIRST(&queue->rounds);
 
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): round_end() unlinks a round before its free(). */
     while (round && round->state != ROUND_RELEASING &&
            (round->state != ROUND_QUEUED || !round->done || queue->sent)) {
         round = TAILQ_NEXT(round, link);
