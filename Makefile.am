@@ -138,8 +138,8 @@ find_c_files = cd $(top_srcdir) && find lib tcd nodeagent cli web appliance demo
 format:
 	$(find_c_files) | xargs -n 100 -P $(CORES) clang-format -i
 
-# Every file gets the same flags, without those for hardening, which clang tools may reject. Editors also need the generated
-# headers.
+# Every file gets the same flags, without those for hardening, which clang tools may reject. Editors also need the
+# generated headers.
 compile_commands.json: $(BUILT_SOURCES)
 	$(AM_V_GEN)($(find_c_files)) | LC_ALL=C sort | $(top_srcdir)/build-aux/compile-commands '$(abs_top_srcdir)' \
 		$(CC) $(DEFAULT_INCLUDES) $(TCCP_ALL_CPPFLAGS) $(CPPFLAGS) -std=gnu23 $(TCCP_WARNINGS) $(CFLAGS) >$@

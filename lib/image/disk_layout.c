@@ -1,10 +1,10 @@
 #include "lib/image/disk_layout.h"
 
-#include <stdckdint.h>
-
 #include "lib/base/arithmetic.h"
 #include "lib/base/fields.h"
 #include "lib/image/disk_format.h"
+
+#include <stdckdint.h>
 
 enum { SECTOR_SIZE = DISK_FORMAT_SECTOR_SIZE, LARGE_SECTOR_SIZE = 4096 };
 

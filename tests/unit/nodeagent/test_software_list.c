@@ -130,7 +130,9 @@ TEST(libraries_in_the_directories_that_the_loader_is_configured_with_are_listed)
     put("own libraries/libc.so.6", "a library that the loader would prefer");
     put("unused/libc.so.6", "a library in a directory that is commented out");
     assert_int_equal(symlink("/usr/bin/true", "nodeagent"), 0);
-    put("ld.so.conf", "\ninclude absent *.included\n");
+    (void)snprintf(text, sizeof text, "\ninclude absent %s/*.absolute\n", here);
+    put("ld.so.conf", text);
+    put("first.absolute", "include *.included\r\n");
     (void)snprintf(text, sizeof text,
                    "include ld.so.conf\n# %s/unused\n  %s/own libraries/ # ours\r\n", here, here);
     put("first.included", text);

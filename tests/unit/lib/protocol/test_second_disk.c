@@ -6,7 +6,7 @@
 
 TESTS_HAVE(.before_all = vm_set_up, .after_all = vm_tear_down);
 
-[[gnu::nonstring]] static const uint8_t disk_key[VM_KEY_SIZE] = "marked key of a second disk.....";
+[[gnu::nonstring]] static const uint8_t disk_key[VM_KEY_SIZE] = "marked key of a data disk.......";
 
 static struct bytes deed_of(const struct vm_fixture *vm, const struct private_key *maker,
                             const struct public_key *other_owner, struct digest *ret_id)
