@@ -184,8 +184,8 @@ enum exit_code share_approve(struct share_call *call)
     }
     CLIENT_TRY(share_manifests_approve(&call->state, &manifests));
     (void)printf("Approved manifest %" PRIu64 ". A later one will need your approval too.\n"
-                 "That binds only this machine. `tccpctl` releases shares as well, so pin every "
-                 "machine from\nwhich an administrator works.\n",
+                 "That binds only this machine, so also pin every other one that has a copy of the "
+                 "service's key.\n",
                  manifest->version);
     return EXIT_DONE;
 }

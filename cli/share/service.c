@@ -152,7 +152,7 @@ enum exit_code share_serve(struct share_call *call)
     service.working.listener.is_cancelled = is_cancelled;
     verbose = service.working;
     verbose.verbose = true;
-    CLIENT_TRY(share_answerer_new(&verbose, &answerer));
+    CLIENT_TRY(share_answerer_new(&verbose, SHARE_ASKED, &answerer));
     service.answerer = answerer;
     /* An outage of the coordinator must not hold up the start of the user's other units. */
     notify_ready();

@@ -17,7 +17,7 @@ static enum exit_code vm_share_answer(struct cli *cli)
         {"NAME", "name", 0}, {"VM", "vm", 0}, {"RELEASED", "released", 0}, {NULL, NULL, 0}};
     OWN(client_session) struct client_session *session = NULL;
     OWN(value) struct value *object = value_object();
-    OWN(share_turn) struct share_turn turn = {0};
+    OWN(share_turn) struct share_turn turn = {.mandate = SHARE_ASKED};
     OWN(owned_vm) struct owned_vm vm = {0};
 
     CLI_TRY(cli_session_open(cli, false, &session));
@@ -44,9 +44,10 @@ const struct cli_command vm_share_commands[] = {
     {"vm", "share answer", "NAME|ID", 1, 1, "give a waiting node a VM's key share",
      "The command does for one VM what tccp-share does at all times: it verifies the node that is "
      "waiting, and sends it the share. Any administrator of the VM can run it, and it does not "
-     "need the service's key. Commands that wait for the VM do the same by themselves.\n"
-     "They obey the pin that `tccp-share approve` has set for you on this machine. A pin on "
-     "another machine does not bind them, even if the VM's service runs there.\n"
+     "need the service's key. It obeys the pin that `tccp-share approve` has set on this machine, "
+     "but does not know of the service's pin on another.\n"
+     "Commands that wait for the VM therefore answer by themselves only if this machine has a pin, "
+     "or the key of the VM's service.\n"
      "If a start or a migration is under way, the command waits until that is over. It fails with "
      "the reason if the node must not get the share.\n"
      "Example:\n"

@@ -136,6 +136,7 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
     OWN(share_turn) struct share_turn share = {0};
     const uint64_t begun_ms = time_boot_ms();
     unsigned failed = 0, step_count = 0;
+    bool has_warned = false;
 
     while (time_boot_ms() - begun_ms < TURN_MS) {
         OWN(ec2_snapshot) struct ec2_snapshot *snapshot = NULL;
@@ -162,6 +163,12 @@ static bool turn_take(struct ec2_keeper *keeper, const char *id)
             ec2_cloud_check(&cloud, share_turn_take(&share, cloud.session, task.vm)) != STATUS_OK) {
             failure_log(id, &error);
             return false;
+        }
+        if (!has_warned && share_turn_has_deferred(&share) && task.vm &&
+            !task.vm->share_service_connected) {
+            log_event(LOG_WARNING, "no-share-service", "instance=%s detail=\"%s\"", id,
+                      share.advice.text);
+            has_warned = true;
         }
         due = ec2_steps_due(task.records, task.instance, task.vm, now_s()) & ~failed;
         if (due == 0 || step_count == TURN_STEP_COUNT_MAX) {

@@ -21,6 +21,7 @@ enum {
 
 struct share_answerer {
     const struct client_context *client;
+    enum share_mandate mandate;
     struct digest vm; /* to which the next three apply; all zeroes for all VMs */
     uint64_t cursor;
     Tccp__AdminResponse *waiting;
@@ -118,7 +119,13 @@ static enum exit_code policy_follow(const struct share_state *state, struct wait
                              (struct view){record.data, record.size});
 }
 
-static enum exit_code claims_open(struct exchange *exchange)
+static bool is_left_to_service(const struct exchange *exchange, const struct share_claim *claim)
+{
+    return exchange->answerer->mandate == SHARE_UNASKED && !exchange->manifests.is_pinned &&
+           !share_state_has_key(&exchange->state, &claim->service);
+}
+
+static enum exit_code claims_open(struct exchange *exchange, struct share_outcome *outcome)
 {
     const struct digest *only = &exchange->answerer->vm;
     struct share_vms seen = {0};
@@ -138,8 +145,16 @@ static enum exit_code claims_open(struct exchange *exchange)
             share_claim_open(message, &session_anchor(exchange->session)->perimeter_id,
                              session_identity(exchange->session)->key, &vm->claim, &vm->denial),
             &vm->denial);
-        if (vm->is_genuine) {
-            CLIENT_TRY(policy_follow(&exchange->state, vm));
+        if (!vm->is_genuine) {
+            continue;
+        }
+        CLIENT_TRY(policy_follow(&exchange->state, vm));
+        /* This is no denial, which the leader would show as the service's. */
+        if (is_left_to_service(exchange, &vm->claim)) {
+            share_claim_free(&vm->claim);
+            *vm = (struct waiting_vm){0};
+            exchange->vm_count--;
+            outcome->deferred_count++;
         }
     }
     return EXIT_DONE;
@@ -469,7 +484,7 @@ static enum exit_code exchange_run(struct exchange *exchange, struct share_outco
     CLIENT_TRY(
         share_state_locate(client, &session_anchor(session)->perimeter_id, &exchange->state));
     CLIENT_TRY(share_manifests_fetch(&exchange->state, session, &exchange->manifests));
-    CLIENT_TRY(claims_open(exchange));
+    CLIENT_TRY(claims_open(exchange, outcome));
     CLIENT_TRY(node_judge(exchange, &is_decided));
     if (is_decided) {
         result = release_make(exchange, &release);
@@ -505,7 +520,7 @@ static enum exit_code next_node_answer(struct share_answerer *answerer,
     return result;
 }
 
-enum exit_code share_answerer_new(const struct client_context *client,
+enum exit_code share_answerer_new(const struct client_context *client, enum share_mandate mandate,
                                   struct share_answerer **ret_answerer)
 {
     *ret_answerer = calloc(1, sizeof **ret_answerer);
@@ -513,6 +528,7 @@ enum exit_code share_answerer_new(const struct client_context *client,
         return client_check(client, "answer for a key share", STATUS_NO_MEMORY);
     }
     (*ret_answerer)->client = client;
+    (*ret_answerer)->mandate = mandate;
     return EXIT_DONE;
 }
 

@@ -4,6 +4,8 @@
  *
  * - A release is in the log, and on the disk, before it is sent.
  * - The pin in the state directory binds every program that answers.
+ * - A pin on another machine is not known here. So unless the user has asked for the answer, only a
+ *   machine with a pin, or with the key of the VM's service, answers.
  * - No manifest and no policy change is accepted that is older than one seen before.
  */
 #ifndef TCCP_CLIENT_SHARE_ANSWERER_H
@@ -11,16 +13,22 @@
 
 #include "lib/client/session/session.h"
 
+enum share_mandate {
+    SHARE_UNASKED, /* The program is only waiting for the VM. */
+    SHARE_ASKED,   /* The user has started it in order to answer. */
+};
+
 /* It may serve several sessions with one perimeter, one at a time. Creating it does no I/O. If the
  * context is verbose, each release and each new denial is a note. */
 struct share_answerer;
-enum exit_code share_answerer_new(const struct client_context *client,
+enum exit_code share_answerer_new(const struct client_context *client, enum share_mandate mandate,
                                   struct share_answerer **ret_answerer);
 void share_answerer_free(struct share_answerer *answerer);
 DEFINE_OWN_POINTER(share_answerer, share_answerer_free)
 
 struct share_outcome {
     unsigned released_count, denied_count; /* of VMs */
+    unsigned deferred_count;               /* of VMs that are left to their service */
     struct refusal denial;                 /* the last one, or REFUSAL_NONE */
 };
 

@@ -128,6 +128,21 @@ enum exit_code share_state_key(const struct share_state *state, struct private_k
     return EXIT_DONE;
 }
 
+bool share_state_has_key(const struct share_state *state, const struct digest *key_id)
+{
+    const struct client_context silent = {.quiet = true};
+    OWN(private_key) struct private_key *key = NULL;
+    OWN(secret) struct secret pem = {0};
+    struct digest found;
+
+    if (file_load_secret(&silent, share_state_path(state, "key", NULL).text, &pem) != EXIT_DONE ||
+        private_key_of_pem(secret_view(&pem), (struct view){0}, &key) != STATUS_OK) {
+        return false;
+    }
+    found = sha256(private_key_spki(key));
+    return digest_equal(&found, key_id);
+}
+
 enum exit_code share_state_public_key(const struct share_state *state, struct public_key **ret_key)
 {
     OWN(private_key) struct private_key *key = NULL;

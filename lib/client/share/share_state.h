@@ -44,7 +44,9 @@ enum exit_code share_state_create(const struct share_state *state, const char *n
 /* Loads the service's key, and creates it on first use. It warns if it has to create one although
  * the directory shows an earlier key. */
 enum exit_code share_state_key(const struct share_state *state, struct private_key **ret_key);
-/* The public half of that key, for a launch. */
+/* Whether the directory has the private key with this id. It creates nothing. */
+bool share_state_has_key(const struct share_state *state, const struct digest *key_id);
+/* The public half of the service's key, for a launch. */
 enum exit_code share_state_public_key(const struct share_state *state, struct public_key **ret_key);
 
 #endif

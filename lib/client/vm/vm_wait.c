@@ -180,7 +180,6 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
     struct sight sight = {
         .word = word, .follow = vm_hint_to_follow(word.text), .share = wait->share ?: &share};
     const char *hint = wait->hint ?: sight.follow.text;
-    const enum refusal_code *denial = &sight.share->denial.code;
     bool is_over = false;
     enum exit_code exit_code;
 
@@ -205,9 +204,7 @@ enum exit_code vm_wait(struct client_session *session, const struct vm_wait *wai
                            session_timeout_s(session), wait->subject->name, wait->until,
                            sight.detail);
         }
-        /* A denial of the key share does not pass by waiting. */
-        session_set_waiting(session, message,
-                            *refusal_hint(*denial) ? refusal_hint(*denial) : hint);
+        session_set_waiting(session, message, share_turn_hint(sight.share, hint));
         now_ms = time_boot_ms();
         rest(&sight, now_ms - begun_ms, now_ms - asked_ms);
     }

@@ -103,6 +103,7 @@ enum status share_claim_open(const Tccp__ShareClaim *message, const struct diges
     TRY(share_obtain(message, &request, &of_launch, key, &claim, ret_refusal));
     TRY(settings_read(message, &request, perimeter_id, &claim, ret_refusal));
     claim.first_owner = sha256(bytes_view(&request.guest->owners[0].key));
+    claim.service = sha256(bytes_view(&request.guest->share.service));
     *ret_claim = TAKE(claim);
     return STATUS_OK;
 }

@@ -21,6 +21,7 @@
 struct share_claim {
     struct digest vm;
     struct digest first_owner; /* the id of the key that launched it */
+    struct digest service;     /* the id of its service's key */
     char name[REQUEST_NAME_LENGTH_MAX + 1];
     struct launch_policy policy;
     struct policy_version policy_version;

@@ -36,6 +36,10 @@ waits_for_share() {
     [ "$(customer_json .share_waits_since vm get "$1")" != null ]
 }
 
+is_denied() {
+    [[ $(customer vm get "$1") == *"tccp-share approve"* ]]
+}
+
 remove() {
     customer vm stop "$@" --force --yes && customer vm delete "$@" --yes
 }
@@ -96,6 +100,28 @@ page_has() {
     [ "$(user=dave customer_json .released vm share answer vault --owner carol/.config/tccp/carol.key.pub)" = true ]
     guest_runs vault
     [ "$(customer_json .released vm share answer vault)" = false ]
+}
+
+@test "a machine without the service's key or a pin leaves the answer to the service" {
+    local vault
+
+    vault=$(customer_json .vm vm get vault)
+    customer vm stop vault --force --yes
+    user=dave run -6 customer vm start "$vault" --timeout 2s
+    [[ $output == *"whose key is not on this machine"* && ${lines[-1]} == "hint: "*"vm share answer ${vault:0:8}"* ]]
+    service_start --pinned
+    eventually 30 share -- is_denied vault
+    user=dave run -6 customer vm start "$vault" --if-needed --timeout 2s
+    [[ ${lines[-1]} == "hint: "*"tccp-share approve"* ]]
+    refute guest_pid vault
+
+    service_stop
+    share_tool unpin --yes
+    customer perimeter show --out in-force.bundle
+    user=dave share_tool approve --bundle in-force.bundle --yes
+    user=dave customer vm stop "$vault" --force --yes
+    user=dave customer vm start "$vault"
+    guest_runs vault
 }
 
 @test "a launch with a share reserves its image, and only --no-share lifts that" {
@@ -206,6 +232,8 @@ page_has() {
 
 @test "a rekey keeps the service, unless it is given another" {
     is_long
+    # Nobody runs that service, so this machine needs a pin to answer in its place.
+    share_tool approve --bundle in-force.bundle --yes
     customer vm rekey plain --yes --grace 1s --share-key operator.key.pub
     run -0 customer vm rekey plain --yes --grace 1s
     [[ $output == *"goes to the same service"* ]]

@@ -131,7 +131,8 @@ dave() {
 
 @test "a second administrator answers for the VM without the first one's service" {
     customer vm owner add vault dave/.config/tccp/dave.key.pub --role admin
-    dave vm start vault
+    dave vm start vault --no-wait
+    dave vm share answer vault
     shows 'boot 4 data 5 tpm 5'
     [[ $(dave vm get vault) == *"coordinator alone cannot open"* ]]
     dave vm stop vault

@@ -182,7 +182,8 @@ has_age() {
     customer vm stop vault --force --yes
     rm -r carol/.local/state/tccp/*.share
     service_start
-    customer vm start vault
+    customer vm start vault --no-wait
+    customer vm share answer vault
     guest_runs vault
     guest_has_marker vault
     customer vm stop vault --force --yes
