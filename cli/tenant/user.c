@@ -132,6 +132,11 @@ OPTIONS(user_remove_options) = {
     OPTIONS_END,
 };
 
+OPTIONS(user_former_key_options) = {
+    {"replaced-by", 0, "FILE", "a colleague's new public key, if the old one was theirs"},
+    OPTIONS_END,
+};
+
 const struct cli_command user_commands[] = {
     {"user", "new", "NAME", 1, 1, "create a key pair for a user",
      "Example:\n"
@@ -159,14 +164,17 @@ const struct cli_command user_commands[] = {
      "Example:\n"
      "  tccpctl user replace-key alice-2027.key",
      NULL, user_replace_key},
-    {"user", "former-key", "FILE", 1, 1, "tell this machine which key you have replaced",
+    {"user", "former-key", "FILE", 1, 1, "tell this machine of a key that was replaced",
      "FILE is your old public key. The VMs that it launched are then shown with their key shares, "
      "and a VM with a share can join a private network that you began with it. The machine that "
      "ran `user replace-key` knows it already. Name only a key that was yours, because its holder "
      "can choose the preshared key of your networks.\n"
+     "With --replaced-by, the key was a colleague's, and the VMs that they share with you are "
+     "shown "
+     "with their key shares. Get both files from the colleague, not from the operator.\n"
      "Example:\n"
      "  tccpctl user former-key alice.key.pub",
-     NULL, user_former_key},
+     user_former_key_options, user_former_key},
     {"user", "list", "", 0, 0, "list the users", NULL, NULL, user_list},
     {"user", "remove", "NAME", 1, 1, "revoke a user's access",
      "The command first lists the VMs and data disks that the user owns. If there are any and "

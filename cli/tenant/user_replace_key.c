@@ -108,28 +108,47 @@ enum exit_code user_replace_key(struct cli *cli)
          path);
     note(cli, "Keep the old public key: images and backups that it has signed need --signed-by, "
               "and your other machines need it for `tccpctl user former-key`. Colleagues need the "
-              "new one for --owner.");
+              "new one for --owner, and both for `tccpctl user former-key OLD --replaced-by NEW`.");
     owner_report_warn(&report);
     /* This session belongs to the old key, and the new one may not be enrolled yet. */
     CLI_TRY(owner_report_offer(&report, NULL));
     return owner_report_show(&report);
 }
 
+/* The key that --replaced-by names, or else the caller's. */
+static enum exit_code present_key_find(struct cli *cli, struct digest *ret_id)
+{
+    const char *path = option_value(cli, "replaced-by");
+    OWN(public_key) struct public_key *colleague = NULL;
+    const struct private_key *own;
+
+    if (path) {
+        CLI_TRY(public_key_load(&cli->client, path, &colleague));
+        *ret_id = sha256(public_key_spki(colleague));
+        return EXIT_DONE;
+    }
+    CLI_TRY(cli_identity_key(cli, &own));
+    *ret_id = sha256(private_key_spki(own));
+    return EXIT_DONE;
+}
+
 enum exit_code user_former_key(struct cli *cli)
 {
     OWN(public_key) struct public_key *former = NULL;
-    const struct private_key *present;
     struct digest former_id, present_id;
 
     if (!*cli->client.state_directory) {
         return report(cli, EXIT_FAILED, "set HOME", "there is no state directory to record it in");
     }
     CLI_TRY(public_key_load(&cli->client, argument_at(cli, 0), &former));
-    CLI_TRY(cli_identity_key(cli, &present));
+    CLI_TRY(present_key_find(cli, &present_id));
     former_id = sha256(public_key_spki(former));
-    present_id = sha256(private_key_spki(present));
+    if (digest_equal(&former_id, &present_id)) {
+        return report(cli, EXIT_USAGE, "name the public key that was replaced",
+                      "%s is the present key", argument_at(cli, 0));
+    }
     CLI_TRY(former_key_record(&cli->client, &present_id, &former_id));
-    note(cli, "this machine now takes the keys of private networks from what key %s has signed",
-         hex_short(digest_view(&former_id)).text);
+    note(cli, "this machine now believes that key %s has replaced key %s",
+         hex_short(digest_view(&present_id)).text, hex_short(digest_view(&former_id)).text);
     return EXIT_DONE;
 }

@@ -192,11 +192,12 @@ page_has() {
 
 # To a machine that does not know the former key, the members look like VMs that a stranger has handed over.
 @test "after a key replacement, only a machine that knows the former key uses the network's key" {
-    local name
+    local name web
 
     customer user new next --no-passphrase --out next.key
     perimeter_ctl user add next --role customer --public-key next.key.pub
     cp carol/.config/tccp/carol.key.pub former.pub
+    web=$(customer_json .vm vm get web)
     customer user replace-key next.key --yes
     for name in carol laptop; do
         cp next.key $name/.config/tccp/carol.key
@@ -206,6 +207,10 @@ page_has() {
     customer user enroll --wait
     [ "$(customer_json .key_share vm get cache)" = true ]
     [ "$(user=laptop customer_json .key_share vm get cache)" = false ]
+    [ "$(user=dave customer_json .key_share vm get "$web")" = false ]
+    user=dave run -64 customer user former-key next.key.pub --replaced-by next.key.pub
+    user=dave customer user former-key former.pub --replaced-by next.key.pub
+    [ "$(user=dave customer_json .key_share vm get "$web")" = true ]
 
     user=laptop run -3 launch new --private acme --signed-by former.pub
     [[ $output == *"user former-key"* ]]
