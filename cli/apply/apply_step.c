@@ -147,7 +147,8 @@ enum exit_code apply_step_run(const struct cli *cli, struct client_session *sess
                               const struct apply_survey *survey, struct apply_action action)
 {
     const struct hex_digest id = hex_digest(&survey->vm.id);
-    const struct vm_target target = {.word = id.text, .waits = true};
+    const struct vm_target target = {
+        .word = id.text, .waits = true, .refuses_power_cut = setting_has_join_defaults(cli)};
     const struct apply_disk *disk = &survey->difference.disks[action.disk];
     const struct vm_spec *wanted = &survey->wanted;
     OWN(vm_result) struct vm_result result = {0};

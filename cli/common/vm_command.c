@@ -50,8 +50,10 @@ struct value *second_disks_value(const Tccp__VmStatus *vm)
 
 struct vm_target vm_target_of(const struct cli *cli)
 {
-    return (struct vm_target){argument_at(cli, 0), option_is_set(cli, "if-needed"),
-                              setting_waits(cli)};
+    return (struct vm_target){.word = argument_at(cli, 0),
+                              .if_needed = option_is_set(cli, "if-needed"),
+                              .waits = setting_waits(cli),
+                              .refuses_power_cut = setting_has_join_defaults(cli)};
 }
 
 struct client_context question_context(const struct cli *cli)

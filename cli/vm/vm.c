@@ -205,6 +205,8 @@ const struct cli_command vm_commands[] = {
      "A persistent disk keeps its contents. A VM that was launched with --ephemeral loses "
      "everything that it has written since it started, so at a terminal the command asks for "
      "confirmation, unless you pass --yes.\n"
+     "A guest that is paused for its disk cannot shut down. In a context from `join`, stopping "
+     "it needs --force.\n"
      "Stopping a suspended VM discards its saved memory, and always needs confirmation or "
      "--yes.\n" SEVERAL_HELP,
      vm_stop_options, vm_stop},

@@ -1,6 +1,7 @@
 #include "cli/ec2/actions/instance_power.h"
 
 #include "cli/apply/apply_survey.h"
+#include "cli/common/settings.h"
 #include "cli/ec2/actions/instances.h"
 #include "cli/ec2/actions/snapshots.h"
 #include "cli/ec2/model/team.h"
@@ -133,7 +134,9 @@ static enum status target_change(struct ec2_call *call, enum power_verb verb, ui
                                  const struct power_target *target)
 {
     const struct hex_digest word = ec2_cloud_word(target->record->instance->vm);
-    const struct vm_target vm = {.word = word.text, .if_needed = true};
+    const struct vm_target vm = {.word = word.text,
+                                 .if_needed = true,
+                                 .refuses_power_cut = setting_has_join_defaults(&call->site->cli)};
     struct client_session *session = call->cloud.session;
     OWN(vm_result) struct vm_result result = {0};
     enum exit_code exit_code = EXIT_DONE;

@@ -93,7 +93,8 @@ static const Tccp__SnapshotStatus *snapshot_of(const struct making *making)
 /* A stop or a start would end a hold of the VM's policy, and a stop would discard saved memory. */
 static enum status power_set(struct making *making, bool runs)
 {
-    const struct vm_target target = {.word = making->word.text, .if_needed = true, .waits = !runs};
+    const struct vm_target target = {
+        .word = making->word.text, .if_needed = true, .waits = !runs, .refuses_power_cut = true};
     struct ec2_cloud *cloud = making->cloud;
     OWN(vm_result) struct vm_result result = {0};
     OWN(owned_vm) struct owned_vm owned = {0};

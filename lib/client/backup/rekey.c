@@ -281,6 +281,11 @@ static enum exit_code hand_over(struct rekey *rekey)
     uint8_t suffix[SUFFIX_SIZE];
     enum exit_code exit_code;
 
+    CLIENT_TRY(
+        vm_shutdown_check(client,
+                          &(struct vm_target){.word = hex_short(digest_view(&rekey->old.id)).text,
+                                              .refuses_power_cut = true},
+                          rekey->old.status, rekey->grace_ms));
     /* Each run has a directory of its own, so that its failure cannot remove another's image. */
     entropy_fill(suffix, sizeof suffix);
     CLIENT_TRY(image_prefix_choose(rekey, prefix));

@@ -44,6 +44,31 @@ static enum exit_code look_for_end(void *argument, const Tccp__VmStatus *vm, boo
     return EXIT_DONE;
 }
 
+enum exit_code vm_shutdown_check(const struct client_context *client,
+                                 const struct vm_target *target, const Tccp__VmStatus *vm,
+                                 uint64_t grace_ms)
+{
+    if (grace_ms == 0 || wire_disk_condition_of(vm->disk_condition) != WIRE_DISK_WAITS_FOR_DISK) {
+        return EXIT_DONE;
+    }
+    if (!target->refuses_power_cut) {
+        client_alert(client, "cannot-shut-down",
+                     "%s is paused until its disk works again; if that takes longer than the grace "
+                     "period, it loses what it has not flushed, as in a power cut",
+                     vm->name);
+        return EXIT_DONE;
+    }
+    return client_fail(
+        client, EXIT_FAILED,
+        phrase_of("ask the operator to repair the storage, or accept the loss with `tccpctl vm "
+                  "stop %s --force`",
+                  scoped_name_of(client, target->word).text)
+            .text,
+        "%s cannot shut down while it is paused for its disk, and would lose what it has not "
+        "flushed",
+        vm->name);
+}
+
 enum exit_code client_vm_stop(struct client_session *session, const struct vm_target *target,
                               uint64_t grace_ms, struct vm_result *result)
 {
@@ -61,6 +86,7 @@ enum exit_code client_vm_stop(struct client_session *session, const struct vm_ta
     if (target->if_needed && is_stopped(result->vm, NULL)) {
         return EXIT_DONE;
     }
+    CLIENT_TRY(vm_shutdown_check(session_context(session), target, result->vm, grace_ms));
     CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     return result->response ? vm_target_await(session, target, result, wait) : EXIT_DONE;
 }
@@ -80,6 +106,7 @@ enum exit_code client_vm_reboot(struct client_session *session, const struct vm_
 
     reboot.grace_ms = grace_ms;
     CLIENT_TRY(vm_target_find(session, target, result));
+    CLIENT_TRY(vm_shutdown_check(session_context(session), target, result->vm, grace_ms));
     CLIENT_TRY(vm_goal_reach(session, target, &goal, result));
     return vm_target_await(session, target, result, wait);
 }

@@ -10,6 +10,11 @@
 
 #include "lib/client/vm/vm_goal.h"
 
+/* A guest that is paused for its disk cannot use a grace period, so a stop or reboot would cut its
+ * power. That is refused if the target says so, and otherwise gets a warning. */
+enum exit_code vm_shutdown_check(const struct client_context *client,
+                                 const struct vm_target *target, const Tccp__VmStatus *vm,
+                                 uint64_t grace_ms);
 /* The guest has `grace_ms` to shut down. A stop discards saved memory and an ephemeral disk. */
 enum exit_code client_vm_stop(struct client_session *session, const struct vm_target *target,
                               uint64_t grace_ms, struct vm_result *result);

@@ -13,7 +13,8 @@
 struct vm_target {
     const char *word; /* the name or id of the VM */
     bool if_needed;
-    bool waits; /* until the change has taken effect; see vm_wait_patiently() */
+    bool waits;             /* until the change has taken effect; see vm_wait_patiently() */
+    bool refuses_power_cut; /* see vm_shutdown_check() */
 };
 
 /* Pass it zeroed, and free it even after a failure. */

@@ -72,6 +72,28 @@ snapshot_file() {
     boots_with db "$row"
 }
 
+@test "a guest that waits for its disk is shut down only by force, or with a warning" {
+    local generation verb
+
+    generation=$(perimeter_json .generation vm get db)
+    drive_fill
+    eventually 120 n1 -- disk_has db '.condition == "waits-for-disk"'
+    for verb in stop reboot; do
+        TCCP_DEFAULTS=0.5 fails_with 'vm stop db --force' customer vm $verb db
+    done
+    fails_with 'cannot shut down' customer vm rekey db --yes
+    rm shared/filler
+    goes_on db
+    [ "$(perimeter_json .generation vm get db)" = "$generation" ]
+
+    drive_fill
+    eventually 120 n1 -- disk_has db '.condition == "waits-for-disk"'
+    run -0 customer vm stop db --grace 1s --wait --quiet
+    [[ $output == *'loses what it has not flushed'* ]]
+    rm shared/filler
+    customer vm start db --wait
+}
+
 @test "a launch on a drive without a free inode does not ask for files to be restored" {
     mount -o remount,nr_inodes="$(df --output=iused shared | tail -n 1 | xargs)" shared
     fails_with storage-unavailable customer vm launch image --name new --may-migrate --wait
