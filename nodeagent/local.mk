@@ -291,6 +291,7 @@ nodeagent_libvms_a_SOURCES = \
 	%D%/storage/disk_survey.h %D%/storage/storage.h \
 	%D%/storage/kept_directory.c %D%/storage/kept_directory.h \
 	%D%/storage/kept_disks.c %D%/storage/kept_disks.h \
+	%D%/storage/kept_order.c %D%/storage/kept_order.h \
 	%D%/storage/label_file.c %D%/storage/label_file.h \
 	%D%/storage/pool_copies.c %D%/storage/pool_copies.h \
 	%D%/storage/pool_disks.c %D%/storage/pool_disks.h \

@@ -2,6 +2,7 @@
 
 #include "lib/base/descriptor.h"
 #include "lib/protocol/disk/disk_retention.h"
+#include "nodeagent/storage/kept_order.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -224,23 +225,71 @@ static bool disk_erase(int all, const struct kept_disk *disk, uint64_t *freed_si
     return kept_directory_erase(parent, &disk->id, freed_size);
 }
 
+/* Snapshots count too. */
+static uint64_t files_measure(int directory)
+{
+    DIR *files = fd_open_listing(directory);
+    const struct dirent *file;
+    uint64_t size = 0;
+
+    if (!files) {
+        return 0;
+    }
+    while ((file = readdir(files))) {
+        struct stat info;
+
+        if (fstatat(directory, file->d_name, &info, AT_SYMLINK_NOFOLLOW) == 0 &&
+            S_ISREG(info.st_mode)) {
+            size += (uint64_t)info.st_blocks * S_BLKSIZE;
+        }
+    }
+    (void)closedir(files);
+    return size;
+}
+
+static struct kept_candidate candidate_of(int all, const struct kept_disk *disk, size_t index)
+{
+    OWN(fd) int parent = kept_directory_open_parent(all, KEPT_DELETED, disk->copy);
+    OWN(fd) int own = disk_subdirectory_open(parent, hex_digest(&disk->id).text, false);
+    OWN(bytes) struct bytes keys = {0};
+    struct stored_copy copy = {.disk = disk->id};
+
+    if (own >= 0) {
+        copy.file_size = files_measure(own);
+        if (disk_record_read(own, DISK_RECORD_KEYS, &keys, NULL) == STATUS_OK) {
+            stored_copy_parse_keys(&copy, bytes_view(&keys));
+        }
+    }
+    return (struct kept_candidate){.index = index,
+                                   .customer = copy.launcher,
+                                   .size = copy.file_size,
+                                   .since_s = disk->since_s};
+}
+
 /* XFS, Btrfs and ZFS report freed space only later, so this counts what it has erased. Asking the
  * file system after each disk would erase them all. */
 struct kept_sweep kept_directory_free_space(int all, time_t now_s, uint64_t needed_size)
 {
     const struct kept_list list = kept_directory_list(all, KEPT_DELETED);
-    struct kept_disk *disks = list.disks;
+    struct kept_candidate *candidates = calloc(list.count + 1, sizeof *candidates);
     struct kept_sweep sweep = {.has_listed = true};
     uint64_t freed_size = 0;
+    size_t count = 0;
 
+    ASSERT(candidates);
     for (size_t i = 0; i < list.count; i++) {
-        if (disks[i].since_s <= now_s - KEPT_S) {
-            sweep.expired_count += disk_erase(all, &disks[i], &freed_size);
+        if (list.disks[i].since_s <= now_s - KEPT_S) {
+            sweep.expired_count += disk_erase(all, &list.disks[i], &freed_size);
         } else if (freed_size < needed_size) {
-            sweep.displaced_count += disk_erase(all, &disks[i], &freed_size);
+            candidates[count++] = candidate_of(all, &list.disks[i], i);
         }
     }
-    free(disks);
+    kept_order_sort(candidates, count);
+    for (size_t i = 0; i < count && freed_size < needed_size; i++) {
+        sweep.displaced_count += disk_erase(all, &list.disks[candidates[i].index], &freed_size);
+    }
+    free(candidates);
+    free(list.disks);
     return sweep;
 }
 

@@ -7,7 +7,7 @@
  * - One rename moves a disk there, and it never replaces another copy.
  * - The directory's modification time says since when it is kept. There is no other state.
  * - Deleted disks give way to live ones: while less than an eighth of the file system is free, they
- *   are erased, oldest first. Disks that were set aside are never swept.
+ *   are erased, in the order of kept_order.h. Disks that were set aside are never swept.
  * - Others may be able to write there, so no link is followed.
  */
 #ifndef TCCP_NODEAGENT_KEPT_DIRECTORY_H
@@ -47,7 +47,7 @@ WARN_UNUSED enum status kept_directory_add_snapshot(const struct disk_place *pla
  * Returns whether it has done so. */
 bool kept_directory_erase(int parent, const struct digest *disk, uint64_t *freed_size);
 
-/* Erases the expired disks, and then the oldest deleted ones until needed_size bytes are freed. */
+/* Erases the expired disks, and then other deleted ones until needed_size bytes are freed. */
 struct kept_sweep kept_directory_free_space(int all, time_t now_s, uint64_t needed_size);
 /* The directory driver's `sweep`. */
 struct kept_sweep kept_directory_sweep(const struct storage *storage, time_t now_s, bool is_due);

@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "lib/protocol/disk/disk_retention.h"
+#include "nodeagent/storage/kept_order.h"
 #include "nodeagent/storage/pool_images.h"
 
 #include <errno.h>
@@ -187,14 +188,7 @@ struct deleted_image {
     time_t since_s;
 };
 
-static int compare_ages(const void *left, const void *right)
-{
-    const struct deleted_image *one = left, *other = right;
-
-    return (one->since_s > other->since_s) - (one->since_s < other->since_s);
-}
-
-/* Returns them oldest first. The caller frees the result. */
+/* The caller frees the result. */
 static struct deleted_image *deleted_list(struct pool_session *session, size_t *ret_count)
 {
     OWN(pool_image_list) struct pool_image_list list = {0};
@@ -210,7 +204,6 @@ static struct deleted_image *deleted_list(struct pool_session *session, size_t *
             deleted[(*ret_count)++] = (struct deleted_image){list.images[i], kept.changed_s};
         }
     }
-    qsort(deleted, *ret_count, sizeof *deleted, compare_ages);
     return deleted;
 }
 
@@ -229,44 +222,71 @@ static bool has_turn_in_full_pool(struct pool_session *session, time_t now_s)
     return true;
 }
 
-/* Its size also counts if another node is erasing it, or if only its data could be removed. */
-static bool image_displace(struct pool_session *session, const struct pool_image *image,
-                           uint64_t *needed_size)
+static struct kept_candidate candidate_of(struct pool_session *session,
+                                          const struct deleted_image *deleted, size_t index)
 {
     struct stored_copy copy;
-    const uint64_t size = image_describe(session, image, &copy) == 0 ? copy.file_size : 0;
-    const int error = pool_image_erase(session, image);
 
-    if (error == 0 || error == EBUSY || pool_error_is_full(error)) {
-        *needed_size -= min_u64(size, *needed_size);
+    if (image_describe(session, &deleted->image, &copy) != 0) {
+        copy = (struct stored_copy){0};
     }
+    /* With many images this takes a while, during which the turn must not pass to another node. */
     (void)pool_space_stamp(session);
-    return error == 0;
+    return (struct kept_candidate){.index = index,
+                                   .customer = copy.launcher,
+                                   .size = copy.file_size,
+                                   .since_s = deleted->since_s};
+}
+
+/* Erases images of TURN_SIZE bytes in all, and returns how many. */
+static unsigned images_displace(struct pool_session *session, const struct deleted_image *deleted,
+                                struct kept_candidate *candidates, size_t count)
+{
+    uint64_t needed_size = TURN_SIZE;
+    unsigned erased_count = 0;
+
+    kept_order_sort(candidates, count);
+    for (size_t i = 0; i < count && needed_size > 0; i++) {
+        const int error = pool_image_erase(session, &deleted[candidates[i].index].image);
+
+        /* It also counts if another node is erasing it, or if only its data could be removed. */
+        if (error == 0 || error == EBUSY || pool_error_is_full(error)) {
+            needed_size -= min_u64(candidates[i].size, needed_size);
+        }
+        (void)pool_space_stamp(session);
+        erased_count += error == 0;
+    }
+    return erased_count;
 }
 
 struct kept_sweep pool_copies_sweep(const struct storage *storage, time_t now_s, bool is_due)
 {
     OWN(pool_session) struct pool_session *session = NULL;
     struct kept_sweep sweep = {.has_listed = is_due};
+    struct kept_candidate *candidates;
     struct deleted_image *deleted;
-    uint64_t needed_size;
-    size_t count;
+    size_t count, candidate_count = 0;
+    bool needs_space;
 
     if (pool_session_begin(storage->state, &session, NULL) != STATUS_OK) {
         return sweep;
     }
-    needed_size = has_turn_in_full_pool(session, now_s) ? TURN_SIZE : 0;
-    if (needed_size == 0 && !is_due) {
+    needs_space = has_turn_in_full_pool(session, now_s);
+    if (!needs_space && !is_due) {
         return sweep;
     }
     deleted = deleted_list(session, &count);
+    candidates = calloc(count + 1, sizeof *candidates);
+    ASSERT(candidates);
     for (size_t i = 0; i < count; i++) {
         if (deleted[i].since_s <= now_s - (time_t)DISK_KEPT_DAYS * 24 * 3600) {
             sweep.expired_count += pool_image_erase(session, &deleted[i].image) == 0;
-        } else if (needed_size > 0) {
-            sweep.displaced_count += image_displace(session, &deleted[i].image, &needed_size);
+        } else if (needs_space) {
+            candidates[candidate_count++] = candidate_of(session, &deleted[i], i);
         }
     }
+    sweep.displaced_count = images_displace(session, deleted, candidates, candidate_count);
+    free(candidates);
     free(deleted);
     return sweep;
 }

@@ -14,8 +14,8 @@ WARN_UNUSED enum status pool_copies_discard(const struct storage *storage,
                                             const struct stored_copy *copy,
                                             struct refusal *ret_refusal);
 void pool_copies_find_labels(const struct storage *storage, storage_on_label found, void *argument);
-/* No disk is erased early for space, because Ceph reports freed space late, and others' pools may
- * have taken it. */
+/* A disk is erased early only while the pool refuses writes, because Ceph reports freed space late,
+ * and others' pools may have taken it. */
 struct kept_sweep pool_copies_sweep(const struct storage *storage, time_t now_s, bool is_due);
 
 #endif

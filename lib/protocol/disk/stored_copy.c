@@ -52,6 +52,7 @@ void stored_copy_parse_keys(struct stored_copy *copy, struct view file)
     }
     copy->vm = keys.vm;
     copy->image = request.image;
+    copy->launcher = sha256(bytes_view(&request.guest->owners[0].key));
     copy->writer = keys.writer;
     copy->sequence = keys.sequence;
     if (owner_list_parse(keys.owner_list, &owners) != STATUS_OK) {

@@ -33,6 +33,7 @@ struct stored_copy {
     struct digest vm;    /* that last ran with the disk */
     struct digest image; /* of that VM, which a rescue needs */
     struct digest customer, second_key;
+    struct digest launcher; /* the key that launched that VM; it is in no message */
     char vm_name[REQUEST_NAME_LENGTH_MAX + 1];
     char disk_name[SECOND_DISK_NAME_LENGTH_MAX + 1]; /* empty for a boot disk */
     uint64_t writer, sequence;

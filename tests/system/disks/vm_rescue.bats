@@ -280,16 +280,21 @@ follow() {
         jq -c '[.boot_disk, .second_disks]')" = '["rescued",["data"]]' ]
 }
 
-@test "the oldest kept disk gives way when space is short, and the others expire" {
-    local older newer
+@test "the oldest kept disk of the customer with the most gives way when space is short, and the others expire" {
+    local older newer others
 
     older=$perimeter/disks/deleted/$(cat boot.id) newer=$perimeter/disks/deleted/$(cat data.id)
     fallocate -l 100M "$older/0.data"
-    touch -d '6 days ago' "$older"
+    touch -d '5 days ago' "$older"
+    # Another key has launched the VM of the first perimeter.
+    others=$perimeter/disks/deleted/$(basename "$(readlink data)")
+    cp -a data/ "$others"
+    touch -d '6 days ago' "$others"
     fallocate -l $(($(df -B1 --output=avail "$perimeter/disks" | tr -dc 0-9) - (32 << 20))) "$perimeter/disks/filler"
     eventually 20 n1 -- perimeter_logged n1 'kept-disks-erased.*expired=0 for_space=1'
     [ ! -e "$older" ]
     [ -e "$newer/0.log" ]
+    [ -e "$others/0.log" ]
     touch -d '8 days ago' "$newer"
     process_signal n1 -HUP
     eventually 30 n1 -- test ! -e "$newer"

@@ -60,6 +60,7 @@ UNIT_VMS = \
 	tests/unit/nodeagent/disk/test_pool_move \
 	tests/unit/nodeagent/storage/test_contract \
 	tests/unit/nodeagent/storage/test_directory_driver \
+	tests/unit/nodeagent/storage/test_kept_order \
 	tests/unit/nodeagent/storage/test_label_file \
 	tests/unit/nodeagent/vm/test_host_memory \
 	tests/unit/nodeagent/vm/test_image_fetch \
@@ -70,6 +71,7 @@ UNIT_VMS = \
 check_PROGRAMS += $(UNIT_VMS)
 TESTS += $(UNIT_VMS)
 tests_unit_nodeagent_test_config_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
+tests_unit_nodeagent_storage_test_kept_order_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_label_file_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_disk_disposal_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_disk_stream_LDADD = $(LINK_VMS) $(LINK_TEST)
