@@ -147,7 +147,8 @@ static bool grounds_read(const struct disk_service *service, const Tccp__VmComma
                                              .is_deleted = command->deleted || command->keep_files,
                                              .keeps_files = command->keep_files,
                                              .keeps_newer = command->keep_newer,
-                                             .lists_deleted_snapshots = deleted != NULL};
+                                             .lists_deleted_snapshots = deleted != NULL,
+                                             .complete_from = deleted ? deleted->complete_from : 0};
     for (size_t i = 0; deleted && i < deleted->n_numbers; i++) {
         ret_grounds->deleted_snapshots[ret_grounds->deleted_count++] = deleted->numbers[i];
     }

@@ -5,6 +5,8 @@
 #include "lib/base/text.h"
 #include "lib/perimeter/era.h"
 
+#include <inttypes.h>
+
 static bool is_obsolete(const struct stored_survey *files, const struct disk_state *recorded,
                         const struct disposal_grounds *grounds)
 {
@@ -47,8 +49,13 @@ static bool snapshot_may_be_forgotten(uint64_t number, const struct disk_order *
             return false;
         }
     }
-    return grounds->lists_deleted_snapshots && number != 0 && era_of(number) != grounds->era &&
-           !disk_order_has_snapshot(recorded, number);
+    if (!grounds->lists_deleted_snapshots || number == 0 ||
+        disk_order_has_snapshot(recorded, number)) {
+        return false;
+    }
+    /* A rollback begins no era, so only a complete list shows what it has forgotten. */
+    return era_of(number) != grounds->era ||
+           (grounds->complete_from != 0 && number >= grounds->complete_from);
 }
 
 enum status disk_dispose_snapshots(const struct disk_place *place, uint64_t bound,
@@ -68,6 +75,8 @@ enum status disk_dispose_snapshots(const struct disk_place *place, uint64_t boun
 
         if (number < bound && snapshot_may_be_forgotten(number, recorded, grounds)) {
             TRY(disk_driver(place)->keep_snapshot(place, number, ret_refusal));
+            log_event(LOG_WARNING, "disk-set-aside", "disk=%s snapshot=%" PRIu64,
+                      hex_short(digest_view(&place->disk)).text, number);
         }
     }
     return disk_driver(place)->remove_snapshots(place, bound, recorded, ret_refusal);

@@ -19,8 +19,9 @@ struct disposal_grounds {
     bool is_deleted;     /* An owner has deleted the disk. Otherwise this may be a stale copy. */
     bool keeps_files;    /* The deleted disk is kept for some days. */
     bool keeps_newer;    /* A rollback may have forgotten that the disk has moved here. */
-    /* The snapshots of earlier eras that owners have deleted. Older coordinators do not say. */
+    /* The snapshots that were deleted or have failed. Older coordinators do not say. */
     bool lists_deleted_snapshots;
+    uint64_t complete_from; /* Unless it is 0, none from this number on is missing in that list. */
     unsigned deleted_count;
     uint64_t deleted_snapshots[DISK_SNAPSHOT_COUNT_MAX];
 };

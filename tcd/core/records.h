@@ -258,7 +258,8 @@ struct vm_snapshots {
     /* While a restored backup ends with this write, the VM's vTPM is in the snapshot of this
      * number. */
     uint64_t tpm_sequence, tpm_snapshot;
-    /* Snapshots of earlier eras that an owner has deleted, until their files are removed. */
+    /* Snapshots that were deleted and attempts that have ended, until their files are removed
+     * everywhere. Below LEVEL_ENDED_SNAPSHOTS, it has only deleted snapshots of earlier eras. */
     unsigned deleted_count;
     struct deleted_snapshot {
         uint64_t number;

@@ -80,6 +80,7 @@ enum {
     LEVEL_TEAM_DOCUMENTS = 9,   /* EC2 endpoints share their records, and their teams' disks */
     LEVEL_FRESH_REBOOTS = 9,    /* a reboot clears the reason for a failed migration */
     LEVEL_DATED_NUMBERS = 9,    /* the numbers of requests to nodes keep up with the date */
+    LEVEL_ENDED_SNAPSHOTS = 9,  /* nodes tell ended snapshots from those that a rollback forgot */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

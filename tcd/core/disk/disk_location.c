@@ -105,7 +105,7 @@ bool disk_location_is_news(const struct registry *registry, const struct disk *d
 static void disk_place(struct registry *registry, struct disk *disk, uint64_t node)
 {
     if (disk->node != node) {
-        snapshot_give_up(registry, disk, "the disk was found on another node");
+        snapshot_give_up_in_doubt(registry, disk, "the disk was found on another node");
         disk_uncount(registry, disk);
         disk->node = node;
         disk_count(registry, disk);
@@ -189,7 +189,7 @@ enum refusal_code disk_location_apply(struct registry *registry, const struct co
         return state_refuse(registry, REFUSAL_WRONG_STATE, "the disk does not follow these files");
     }
     if (has_later_writer(disk, location)) {
-        snapshot_give_up(registry, disk, "a later state of the disk was found");
+        snapshot_give_up_in_doubt(registry, disk, "a later state of the disk was found");
         disk->state = location->state;
     }
     if (!disk->is_data) {

@@ -130,6 +130,32 @@ void snapshots_litter(struct disk *disk)
     }
 }
 
+/* A node erases the files of an unlisted snapshot only if it is told that this has ended. */
+static void number_end(const struct registry *registry, struct disk *disk, uint64_t number)
+{
+    struct vm_snapshots *all = &disk->snapshots;
+
+    if (registry_level(registry) < LEVEL_ENDED_SNAPSHOTS) {
+        return;
+    }
+    for (unsigned i = 0; i < all->deleted_count; i++) {
+        if (all->deleted[i].number == number) {
+            return;
+        }
+    }
+    /* The list stays full, which says that it is incomplete. */
+    if (all->deleted_count == DISK_SNAPSHOT_COUNT_MAX) {
+        memmove(all->deleted, all->deleted + 1, --all->deleted_count * sizeof all->deleted[0]);
+    }
+    all->deleted[all->deleted_count++].number = number;
+}
+
+bool snapshots_list_all_ended(const struct registry *registry, const struct vm_snapshots *all)
+{
+    return registry_level(registry) >= LEVEL_ENDED_SNAPSHOTS &&
+           all->deleted_count < DISK_SNAPSHOT_COUNT_MAX;
+}
+
 bool snapshots_are_untidy(const struct disk *disk)
 {
     const struct vm_snapshots *all = &disk->snapshots;
@@ -142,6 +168,9 @@ static void attempt_begin(const struct registry *registry, struct disk *disk,
 {
     const bool is_first = wanted->number == 0;
 
+    if (!is_first) {
+        number_end(registry, disk, wanted->number);
+    }
     disk->snapshots.last_number = state_dated_number_after(registry, disk->snapshots.last_number);
     wanted->number = disk->snapshots.last_number;
     wanted->taker = taker;
@@ -616,7 +645,7 @@ enum refusal_code snapshot_taken(struct registry *registry, const struct command
     return REFUSAL_NONE;
 }
 
-void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail)
+void snapshot_give_up_in_doubt(struct registry *registry, struct disk *disk, const char *detail)
 {
     struct vm_snapshot *snapshot = find_wanted(disk);
 
@@ -631,6 +660,16 @@ void snapshot_give_up(struct registry *registry, struct disk *disk, const char *
     snapshot->time_s = registry_now(registry).date_s;
     state_text(snapshot->detail, sizeof snapshot->detail, detail);
     snapshots_litter(disk);
+}
+
+void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail)
+{
+    const struct vm_snapshot *wanted = find_wanted(disk);
+
+    if (wanted) {
+        number_end(registry, disk, wanted->number);
+    }
+    snapshot_give_up_in_doubt(registry, disk, detail);
 }
 
 enum refusal_code snapshot_failed(struct registry *registry, const struct command *command)
@@ -693,8 +732,9 @@ static enum refusal_code refuse_unnamed(struct registry *registry)
 void snapshot_remove(struct registry *registry, struct disk *disk,
                      const struct vm_snapshot *snapshot)
 {
-    /* Without this, a node would take its files for those of a snapshot that was forgotten. */
-    if (registry_level(registry) >= LEVEL_DISPOSAL &&
+    number_end(registry, disk, snapshot->number);
+    /* That level has recorded less, and its log must keep its effect. */
+    if (registry_level(registry) == LEVEL_DISPOSAL &&
         era_of(snapshot->number) < registry->perimeter.era &&
         disk->snapshots.deleted_count < DISK_SNAPSHOT_COUNT_MAX) {
         disk->snapshots.deleted[disk->snapshots.deleted_count++].number = snapshot->number;
@@ -899,7 +939,7 @@ enum refusal_code restore_cancel(struct registry *registry, const struct command
  * its owner decides. */
 void snapshots_doubt(struct registry *registry, struct disk *disk)
 {
-    snapshot_give_up(registry, disk, "the coordinator was recovered");
+    snapshot_give_up_in_doubt(registry, disk, "the coordinator was recovered");
     if (disk->snapshots.restore != 0) {
         disk->state.closed = disk->state.writer != 0;
         restore_drop(registry, disk, disk->state.writer);

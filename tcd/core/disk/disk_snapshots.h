@@ -44,6 +44,9 @@ bool snapshot_may_be_cut_at(const struct registry *registry, const struct disk *
 
 /* Files below this number are a ready snapshot's, or never will be. */
 uint64_t snapshots_bound(const struct disk *disk);
+/* Whether `deleted` has every number that has ended since all copies were last collected. Files
+ * under another unlisted number are then those of a snapshot that the state has forgotten. */
+bool snapshots_list_all_ended(const struct registry *registry, const struct vm_snapshots *all);
 /* Are there files below it that nobody needs? */
 bool snapshots_are_untidy(const struct disk *disk);
 /* The node that is to remove them now; NULL: none can, or there are none. May look at all nodes. */
@@ -86,6 +89,9 @@ void snapshots_begin_anew(const struct registry *registry, struct vm *vm);
 void snapshots_grant(struct vm *vm);
 /* The wanted one fails. */
 void snapshot_give_up(struct registry *registry, struct disk *disk, const char *detail);
+/* The same, but it may have been completed in a time that the state has forgotten. So a node sets
+ * its files aside. */
+void snapshot_give_up_in_doubt(struct registry *registry, struct disk *disk, const char *detail);
 /* The folder may hold files that nobody needs, whatever was tidied before. */
 void snapshots_litter(struct disk *disk);
 /* The number of the snapshot that must not be deleted because of a restore, or 0. */

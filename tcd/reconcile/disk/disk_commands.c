@@ -1,5 +1,6 @@
 #include "tcd/reconcile/disk/disk_commands.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/base/message.h"
 #include "lib/protocol/disk/disk_export.h"
 #include "lib/protocol/disk/disk_message.h"
@@ -119,6 +120,12 @@ static enum status send_command(struct reconcile_context *context, const struct 
             numbers[deleted.n_numbers] = command->snapshots->deleted[deleted.n_numbers].number;
         }
         deleted.numbers = numbers;
+        /* Below `tidy_below`, the disk's own place has only what a slow node has left there. A
+         * stale copy has missed those collections. */
+        if (snapshots_list_all_ended(context_registry(context), command->snapshots)) {
+            deleted.complete_from =
+                command->is_stale ? 1 : max_u64(command->snapshots->tidy_below, 1);
+        }
         message.deleted_snapshots = &deleted;
     }
     message.store = command->store ? image_store_to_message(command->store, &store) : NULL;

@@ -9,9 +9,9 @@
  * - Then the state describes the drives, and nothing else is left on them. After a rollback or a
  *   recovery this no longer holds, and the next start has to find out.
  *
- * What docs/operate/storage.md lists as the effects of a rollback is not counted: forgotten
- * snapshots are lost, and so is a copy that a start has passed over. They can pass for later ones
- * only if the date has been wrong.
+ * What docs/known-problems.md lists as the effects of a rollback is not counted: a copy that a
+ * start has passed over is lost, and so is a snapshot that the returning state was still taking.
+ * Other forgotten snapshots can be lost, or pass for later ones, only if the date has been wrong.
  */
 #include "lib/base/message.h"
 #include "lib/protocol/disk/backup_layout.h"
@@ -184,7 +184,10 @@ void oracle_check_data(void)
     }
     for (const struct taken_snapshot *at = snapshots; at < snapshots + oracle.snapshot_count;
          at++) {
-        if (at->is_needed && !is_found(found, count, at->disk, at->version)) {
+        const bool may_be_confused =
+            !at->is_listed && oracle.disks[at->disk].is_rolled_back && dates_were_set();
+
+        if (at->is_needed && !may_be_confused && !is_found(found, count, at->disk, at->version)) {
             violation("snapshot %" PRIu64 " of disk %u is lost", at->number, at->disk);
         }
     }
@@ -315,7 +318,8 @@ void oracle_history_lost(enum history_loss loss)
         struct taken_snapshot *at = &snapshots[i];
 
         at->is_listed = recorded_snapshot(at->disk, at->number) != NULL;
-        at->is_needed &= at->is_listed || loss == LOSS_RECOVERY;
+        at->is_needed &= at->is_listed || loss == LOSS_RECOVERY ||
+                         at->number != oracle.disks[at->disk].repeated_snapshot;
     }
     for (struct made_backup *at = backups; at < backups + oracle.backup_count; at++) {
         at->is_listed = backup_is_listed(at);

@@ -175,3 +175,26 @@ admits_port() {
     eventually 60 tc1 n1 -- admits_port 6060
     refute admits_port 7070
 }
+
+# snapshot_create NAME: prints its number.
+snapshot_create() {
+    customer vm snapshot create end "$1" -o json | jq -e .number
+}
+
+@test "a forgotten snapshot is set aside and can be rescued, and a deleted one is erased" {
+    local disk forgotten forgotten_s deleted
+
+    disk=$(vm_id end)
+    state_save
+    forgotten=$(snapshot_create forgotten)
+    forgotten_s=$(date +%s)
+    state_return
+    eventually 5 -- is_later_than "$forgotten_s"
+    deleted=$(snapshot_create deleted)
+    customer vm snapshot delete end deleted --yes
+    eventually 30 tc1 n1 n2 -- test ! -e "shared/$disk/$deleted.tree" -a ! -e "shared/$disk/$forgotten.tree"
+    [ "$(find shared/set-aside -name '*.tree')" = "shared/set-aside/$disk/0.tree" ]
+    customer vm disk copies | grep set-aside
+    customer vm rescue "shared/set-aside/$disk" --image image --out rescued
+    customer image verify rescued
+}

@@ -231,6 +231,24 @@ TEST(forgotten_snapshots_outlive_garbage_collection_and_a_move)
     assert_false(holds("grep -rqE 'precious|snapshot[12]' ."));
 }
 
+TEST(a_snapshot_of_this_era_is_set_aside_if_a_complete_list_lacks_it)
+{
+    static const char make[] =
+        "for n in 1 2 3; do echo snapshot$n | tee $id/$n.tree >$id/$n.data; done";
+
+    grounds.era = 0;
+    assert_true(holds(make));
+    assert_ok(disk_dispose_snapshots(&place, 5, &recorded, &grounds, &refusal));
+    assert_false(holds("grep -rq snapshot ."));
+
+    assert_true(holds(make));
+    grounds.complete_from = 2;
+    grounds.deleted_snapshots[grounds.deleted_count++] = 3;
+    assert_ok(disk_dispose_snapshots(&place, 5, &recorded, &grounds, &refusal));
+    assert_true(holds("test ! -e $id/2.data && grep -q snapshot2 set-aside/$id/0.data"));
+    assert_false(holds("grep -rqE 'snapshot[13]' ."));
+}
+
 TEST(a_second_deletion_keeps_both_copies_and_only_deleted_disks_expire)
 {
     OWN(fd) int all = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
