@@ -136,27 +136,16 @@ build_changed_since()
     build_git diff --name-only "$1" -- && build_git ls-files --others --exclude-standard
 }
 
-# build_lint_settings_are_new CHANGED: whether one of the changed files, one per line, holds settings of a linter with
-# which the whole tree has not passed yet. build-aux/lint-passed has the checksums of those with which it has.
-build_lint_settings_are_new()
-{
-    local file
-
-    while read -r file; do
-        grep -qsxF "$(cd "$top" && sha256sum -- "$file" 2>&1)" "$top/build-aux/lint-passed" || return 0
-    done < <(grep -E '(^|/)\.(clang-tidy|clang-format|shellcheckrc)$' <<<"$1")
-    return 1
-}
-
-# Prints those of the files on standard input that a linter has to read. A release has passed all linters, so a plain
-# ./check leaves out the files that are the same as in the last one, unless the linters' settings are new.
+# Prints those of the files on standard input that a linter has to read. The commit in build-aux/lint-passed has passed
+# all linters, so a plain ./check leaves out the files that are the same as there, unless a linter's settings are not.
 build_files_to_lint()
 {
-    local release changed
+    local passed changed
 
-    if [ "${TCCP_CHECK_LEVEL:-all}" != all ] && release=$(tail -n 1 "$top/tests/support/releases" 2>/dev/null) &&
-        build_has_commit "$release" && changed=$(build_changed_since "$release") &&
-        ! build_lint_settings_are_new "$changed"; then
+    if [ "${TCCP_CHECK_LEVEL:-all}" != all ] && passed=$(cat "$top/build-aux/lint-passed" 2>/dev/null) &&
+        build_has_commit "$passed" && changed=$(build_changed_since "$passed") &&
+        ! grep -qE '(^|/)\.(clang-tidy|clang-format|shellcheckrc)$|^tests/rules/ignored_assertions\.jq$' \
+            <<<"$changed"; then
         grep -xFf <(printf '%s\n' "$changed") || [ $? = 1 ]
     else
         cat

@@ -632,7 +632,7 @@ rule_no_assertion_is_ignored()
     local file
 
     texts | grep -E '^(tests|demo|guest)/(.*\.(bats|bash|sh)|system/[a-z_/]+)$' | grep -v '^tests/rules/' |
-        while read -r file; do
+        build_files_to_lint | while read -r file; do
             [[ $(head -n 1 "$top/$file") != '#!'*python* ]] || continue
             GOGC=off shfmt --to-json --filename "$file" <"$top/$file"
         done 2>&3 | tr -d '\t\n' | GOGC=800 gojq -nr -f "${BASH_SOURCE[0]%/*}/ignored_assertions.jq" 2>&3
