@@ -39,6 +39,16 @@ only_selected()
     grep -xFf <(matching "${selected[@]:-*}" <<<"$programs") <<<"$programs"
 }
 
+# Drops the programs that a whole run leaves to --extended.
+without_extended()
+{
+    if [ ${#selected[@]} = 0 ]; then
+        without "${extended_tests[@]}"
+    else
+        cat
+    fi
+}
+
 # list tests|long-tests|test-programs
 list()
 {
@@ -110,7 +120,7 @@ select_normal()
     mapfile -t plain < <({
         without "${sanitized_tests[@]}" <<<"$short_tests" | matching "${first_tests[@]}" '*'
         matching "${memory_tests[@]}" <<<"$all_tests"
-    } | only_selected)
+    } | only_selected | without_extended)
     mapfile -t plain_programs < <({
         without "${unit_tests[@]}" <<<"$test_programs"
         matching "${memory_tests[@]}" <<<"$all_tests"

@@ -5,10 +5,20 @@
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
 # A plain ./check runs these under sanitizers, and does not build or run them a second time without.
-sanitized_tests=(ceph disks recovery lifecycle test_client image_store scheduled cluster suspend test_host ec2
+sanitized_tests=(ceph disks recovery lifecycle test_client scheduled cluster suspend test_host ec2
     test_registrant 'test_migration_link*' cluster_backup nodeagent "${unit_tests[@]}")
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
 memory_tests=(test_secrets_in_memory test_store)
+# A whole ./check leaves these to --extended and --all, because they take long and show no claim of the README. Naming
+# one of them, or its directory, runs it.
+extended_tests=(test_replica sequences apply.bats endorsement_keys policy.bats audit_storage
+    in_place history extras backup_settings owners.bats cli_online members.bats
+    site_apply real_firmware closed_member rollback.bats host.bats
+    second_disks detached_moves ephemeral storage_marks test_vm_health_covert tests/system/health/test_scan
+    image_store cli_image_formats withdrawal custody rotation strict_holders hardware_tokens
+    cpu_features test_vm_migration test_vm_migration_busy events maintenance lost_decisions lost_epochs
+    tests/system/share/{backups.bats,service.bats,test_agent_share}
+    cli_vm vm_continuity vm_policy vm_format watchdog test_vm_machine test_vm_launch test_vm_platform)
 # The longest start first, so that no core is idle at the end. The two that boot hosts would take both cores together.
 first_tests=(closed_node tpm clock test_replica quickstart host_profile faults migration_faults health sequences
     'tests/system/*/[a-m]*.bats' closed_iommu upgrade openstack web 'tests/system/*')

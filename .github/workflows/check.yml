@@ -38,7 +38,7 @@ jobs:
   plan:
     runs-on: ubuntu-24.04
     outputs:
-      options: ${{ steps.parts.outputs.options || '[""]' }}
+      options: ${{ steps.parts.outputs.options || '["", "--extended"]' }}
     steps:
       - uses: actions/checkout@v4
       - id: parts

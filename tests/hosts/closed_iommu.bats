@@ -57,6 +57,7 @@ agent_stays_off() {
 }
 
 @test "a node whose firmware does not offer to clear the memory says so, and does not start its agent" {
+    only_with_all
     closed_cut n1
     closed_mor=off closed_on n1
     agent_stays_off memory-not-cleared

@@ -154,24 +154,34 @@ ran() {
     checks 1 '0 passed, 1 failed' --part 1 two image_store_s3
 }
 
-@test "a plain check lints what differs from the last release, and everything after a change of the settings" {
+@test "a whole run leaves the extended tests out, and fails if a claim needs one of them" {
+    echo 'extended_tests=(two)' >>tests/plan.sh
+    checks 1 '1 failed'
+    [[ $output == *'FAILED claims'* ]]
+    ran one,one
+    checks 0 '1 passed, 0 failed' --extended
+    ran two
+    checks 0 '1 passed, 0 failed' two
+    ran two
+}
+
+@test "a plain check lints what differs from the commit that has passed, and everything after a change of the settings" {
     # shellcheck source=build-aux/build.sh
     . build-aux/build.sh
     top=$PWD
     touch same edited
     git init -q
     git add same edited
-    git -c user.name=test -c user.email=test@example.org commit -qm release
-    git rev-parse HEAD >>tests/support/releases
+    git -c user.name=test -c user.email=test@example.org commit -qm passed
+    git rev-parse HEAD >build-aux/lint-passed
     echo text | tee edited >added
     candidates=$'added\nedited\nsame'
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = $'added\nedited' ]
     [ "$(TCCP_CHECK_LEVEL=all build_files_to_lint <<<"$candidates")" = "$candidates" ]
     touch .clang-tidy
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
-    sha256sum .clang-tidy >build-aux/lint-passed
-    [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = $'added\nedited' ]
-    echo 'Checks: "*"' >.clang-tidy
+    rm .clang-tidy
+    printf '%040d\n' 1 >build-aux/lint-passed
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
 }
 
