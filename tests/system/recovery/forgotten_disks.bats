@@ -267,6 +267,12 @@ has_expired() {
     rm -r n1/state/disks/abcdef01*
 }
 
+listing_is_complete() {
+    local listing
+
+    listing=$(customer vm disk copies 2>&1) && [[ $listing != *"copies may be missing"* ]]
+}
+
 @test "a download waits for a restart of its node and of the coordinator" {
     local rescue
 
@@ -281,6 +287,7 @@ has_expired() {
     perimeter_start n2
     wait "$rescue"
     customer image verify patient
+    eventually 60 tc1 n1 n2 -- listing_is_complete
 }
 
 @test "an operator discards what a removed customer has left" {
