@@ -11,7 +11,7 @@ sanitized_tests=(ceph disks recovery lifecycle test_client scheduled cluster sus
 memory_tests=(test_secrets_in_memory test_store)
 # A whole ./check leaves these to --extended and --all, because they take long and show no claim of the README. Naming
 # one of them, or its directory, runs it.
-extended_tests=(test_replica sequences apply.bats endorsement_keys policy.bats audit_storage
+extended_tests=(tests/fault/test_replica sequences apply.bats endorsement_keys policy.bats audit_storage
     in_place history extras backup_settings owners.bats cli_online members.bats
     site_apply real_firmware closed_member rollback.bats host.bats
     second_disks detached_moves ephemeral storage_marks test_vm_health_covert tests/system/health/test_scan
