@@ -107,6 +107,8 @@ page_has() {
 
     vault=$(customer_json .vm vm get vault)
     customer vm stop vault --force --yes
+    # The key of another service does not count.
+    user=dave share_tool key
     user=dave run -6 customer vm start "$vault" --timeout 2s
     [[ $output == *"whose key is not on this machine"* && ${lines[-1]} == "hint: "*"vm share answer ${vault:0:8}"* ]]
     service_start --pinned
