@@ -21,6 +21,7 @@ tcd_core_libcore_a_SOURCES = \
 	%D%/disk/disk_moves.c %D%/disk/disk_moves.h \
 	%D%/disk/disk_records.c \
 	%D%/disk/disk_snapshots.c %D%/disk/disk_snapshots.h \
+	%D%/disk/snapshot_restores.c %D%/disk/snapshot_restores.h \
 	%D%/disk/thin_backups.c %D%/disk/thin_backups.h \
 	%D%/disk/backup_checks.c %D%/disk/backup_checks.h \
 	%D%/disk/vm_backups.c %D%/disk/vm_backups.h \

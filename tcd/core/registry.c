@@ -24,6 +24,7 @@
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/pool_moves.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/snapshot_restores.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/health/health.h"
 #include "tcd/core/health/responses.h"

@@ -64,8 +64,6 @@ enum refusal_code snapshot_assign(struct registry *registry, const struct comman
 enum refusal_code snapshot_taken(struct registry *registry, const struct command *command);
 enum refusal_code snapshot_failed(struct registry *registry, const struct command *command);
 enum refusal_code snapshot_delete(struct registry *registry, const struct command *command);
-enum refusal_code snapshot_restore(struct registry *registry, const struct command *command);
-enum refusal_code restore_cancel(struct registry *registry, const struct command *command);
 enum refusal_code snapshots_tidied(struct registry *registry, const struct command *command);
 /* Asks for one of each disk, outside the quota. It writes no leaf, and neither does the next. */
 enum refusal_code snapshots_request_for_backup(struct registry *registry, struct vm *vm,
@@ -79,6 +77,19 @@ void snapshot_remove(struct registry *registry, struct disk *disk,
                      const struct vm_snapshot *snapshot);
 /* For what has to wait for the wanted one. */
 enum refusal_code snapshot_refuse_meanwhile(struct registry *registry, const struct disk *disk);
+/* For a command that names a snapshot that the disk lacks. */
+enum refusal_code snapshot_refuse_unnamed(struct registry *registry);
+
+/* The disks that a deletion, a restore or its cancellation changes together. */
+struct disk_group {
+    unsigned count;
+    struct disk *disks[DISK_SLOT_COUNT];
+};
+
+/* Finds the disks of the command, and checks all of them before any is changed. */
+enum refusal_code disk_group_check(struct registry *registry, const struct command *command,
+                                   enum refusal_code (*check)(struct registry *, struct disk *),
+                                   struct disk_group *ret_group);
 
 /* Each is the part of another command, and does nothing where there is nothing to do. The VM's
  * generation, or the remembered state, has become another: */
@@ -96,17 +107,6 @@ void snapshot_give_up_in_doubt(struct registry *registry, struct disk *disk, con
 void snapshots_litter(struct disk *disk);
 /* The number of the snapshot that must not be deleted because of a restore, or 0. */
 uint64_t snapshot_needed(const struct disk *disk);
-/* Makes the disk become this snapshot at the next start. It stops the VM, and writes a leaf. */
-void restore_schedule(struct registry *registry, struct disk *disk,
-                      const struct vm_snapshot *snapshot);
-/* Drops that restore, because the disk now holds a backup in this state. It writes a leaf. */
-void restore_supersede(struct registry *registry, struct disk *disk, struct disk_state state);
-/* The VM is started, so its node may begin a pending restore. */
-void restore_begin(const struct registry *registry, struct disk *disk);
-/* The disk was opened, and is what it is. */
-void restore_end(struct disk *disk);
-/* A recovery. */
-void snapshots_doubt(struct registry *registry, struct disk *disk);
 /* The state lacks this snapshot of a label (disk_labels.h), and has not had its files removed. */
 bool snapshot_is_forgotten(const struct registry *registry, const struct disk *disk,
                            const struct label_snapshot *labelled);

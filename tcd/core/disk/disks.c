@@ -10,6 +10,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/live_detach.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/snapshot_restores.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/quotas.h"
 #include "tcd/core/vm/suspension.h"

@@ -4,6 +4,7 @@
 #include "tcd/core/audit.h"
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
+#include "tcd/core/disk/snapshot_restores.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/tenant/ownership.h"
 #include "tcd/core/vm/guests.h"

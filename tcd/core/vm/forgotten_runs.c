@@ -11,6 +11,7 @@
 #include "tcd/core/disk/disk_snapshots.h"
 #include "tcd/core/disk/disks.h"
 #include "tcd/core/disk/second_disks.h"
+#include "tcd/core/disk/snapshot_restores.h"
 #include "tcd/core/disk/vm_backups.h"
 #include "tcd/core/operations.h"
 #include "tcd/core/vm/rescue_run.h"
