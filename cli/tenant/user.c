@@ -170,8 +170,7 @@ const struct cli_command user_commands[] = {
      "ran `user replace-key` knows it already. Name only a key that was yours, because its holder "
      "can choose the preshared key of your networks.\n"
      "With --replaced-by, the key was a colleague's, and the VMs that they share with you are "
-     "shown "
-     "with their key shares. Get both files from the colleague, not from the operator.\n"
+     "shown with their key shares. Get both files from the colleague, not from the operator.\n"
      "Example:\n"
      "  tccpctl user former-key alice.key.pub",
      user_former_key_options, user_former_key},
