@@ -50,6 +50,9 @@ static void on_timer(void *argument)
 
     /* Before a handler, after which the power may be gone. */
     timer_start(power->timer, 1);
+    if (power->handlers.waits_for_disk(power->argument)) {
+        power_state_extend(&power->state, now_ms);
+    }
     switch (power_state_step(&power->state, power->handlers.may_run(power->argument), now_ms)) {
     case POWER_WAIT:
         wait_from(power, now_ms);

@@ -15,6 +15,8 @@ struct power_handlers {
      * neither migrates nor is frozen. While not, nothing is pressed, reset or resumed. It only
      * answers. */
     bool (*may_run)(void *argument);
+    /* Whether the grace period has to wait for the guest's disk. It only answers. */
+    bool (*waits_for_disk)(void *argument);
     /* The guest starts anew; the SHUTDOWN that came before was not its end. Also after a reboot
      * that an earlier agent began. */
     void (*on_rebooted)(void *argument);

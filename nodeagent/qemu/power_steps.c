@@ -4,16 +4,23 @@
 
 #include <string.h>
 
+static uint64_t grace_end_ms(uint64_t grace_ms, uint64_t now_ms)
+{
+    return now_ms + min_u64(grace_ms, UINT64_MAX - now_ms);
+}
+
 /* Asked for again, its grace can only get shorter. */
 static void goal_set(struct power_state *state, enum power_goal goal, uint64_t grace_ms,
                      uint64_t now_ms)
 {
-    const uint64_t until_ms = now_ms + min_u64(grace_ms, UINT64_MAX - now_ms);
+    const uint64_t until_ms = grace_end_ms(grace_ms, now_ms);
 
     if (state->goal == goal) {
+        state->grace_ms = min_u64(state->grace_ms, grace_ms);
         state->until_ms = min_u64(state->until_ms, until_ms);
     } else if (state->goal < goal) {
         state->goal = goal;
+        state->grace_ms = grace_ms;
         state->until_ms = until_ms;
         state->press_at_ms = now_ms;
     }
@@ -34,6 +41,11 @@ void power_state_stop(struct power_state *state, uint64_t grace_ms, uint64_t now
 void power_state_reboot(struct power_state *state, uint64_t grace_ms, uint64_t now_ms)
 {
     goal_set(state, GOAL_REBOOT, grace_ms, now_ms);
+}
+
+void power_state_extend(struct power_state *state, uint64_t now_ms)
+{
+    state->until_ms = grace_end_ms(state->grace_ms, now_ms);
 }
 
 void power_state_event(struct power_state *state, const char *name)

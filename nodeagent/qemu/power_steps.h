@@ -42,7 +42,7 @@ enum power_at_shutdown { AT_SHUTDOWN_END, AT_SHUTDOWN_PAUSE, AT_SHUTDOWN_UNKNOWN
 /* All zeroes for a QEMU that has just started. */
 struct power_state {
     enum power_goal goal;
-    uint64_t until_ms; /* the end of the goal's grace */
+    uint64_t grace_ms, until_ms; /* the length and the end of the goal's grace period */
     enum power_at_shutdown at_shutdown;
     enum power_step command; /* that was not answered yet */
     bool must_look, is_down, was_reset;
@@ -53,6 +53,8 @@ struct power_state {
 void power_state_inherit(struct power_state *state, uint64_t now_ms);
 void power_state_stop(struct power_state *state, uint64_t grace_ms, uint64_t now_ms);
 void power_state_reboot(struct power_state *state, uint64_t grace_ms, uint64_t now_ms);
+/* The guest is held up through no fault of its own, so its grace period starts again. */
+void power_state_extend(struct power_state *state, uint64_t now_ms);
 void power_state_event(struct power_state *state, const char *name);
 /* run_state: QEMU's, in answer to POWER_LOOK; may be NULL. */
 void power_state_answer(struct power_state *state, bool succeeded, const char *run_state,

@@ -33,3 +33,8 @@ Tccp__RunCondition run_watch_condition(const struct run_watch *watch)
     return watch->is_halted ? TCCP__RUN_CONDITION__RUN_CONDITION_HALTED
                             : TCCP__RUN_CONDITION__RUN_CONDITION_NONE;
 }
+
+bool run_watch_disk_is_late(const struct run_watch *watch)
+{
+    return watch->disk_ticks > 0;
+}

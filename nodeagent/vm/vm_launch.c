@@ -197,7 +197,7 @@ void entry_fail_disk(struct vm_entry *entry, enum status status, const struct re
 static void entry_ended_by_itself(struct vm_entry *entry)
 {
     if (entry->guest && entry->guest->is_stopping) {
-        entry_stop(entry, 0);
+        entry_stop(entry, 0, false);
     } else if (entry->record.was_shut_down) {
         entry_end(entry, RECORD_ENDED, "the guest shut down");
     } else {

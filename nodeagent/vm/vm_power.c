@@ -19,6 +19,14 @@ static bool may_run(void *argument)
     return entry->record.state == RECORD_RUNNING;
 }
 
+static bool waits_for_disk(void *argument)
+{
+    const struct vm_entry *entry = argument;
+
+    return entry->guest->may_wait_for_disk &&
+           (disk_set_problem(entry->disks) || run_watch_disk_is_late(&entry->guest->run_watch));
+}
+
 Tccp__BootCondition entry_boot_condition(const struct vm_entry *entry)
 {
     const struct boot_watch *watch = &entry->guest->boot_watch;
@@ -136,7 +144,8 @@ static void on_panicked(void *argument)
 
 enum status entry_power_open(struct vm_entry *entry, enum qmp_start start)
 {
-    static const struct power_handlers handlers = {may_run, on_rebooted, on_stop_due, on_panicked};
+    static const struct power_handlers handlers = {may_run, waits_for_disk, on_rebooted,
+                                                   on_stop_due, on_panicked};
 
     if (!entry->guest || !entry->guest->notes) {
         return STATUS_OK;
@@ -170,13 +179,14 @@ void entry_power_close(struct vm_entry *entry)
     }
 }
 
-void entry_stop(struct vm_entry *entry, uint64_t grace_ms)
+void entry_stop(struct vm_entry *entry, uint64_t grace_ms, bool may_wait_for_disk)
 {
     /* A guest that has not begun would never see its button. */
     if (grace_ms == 0 || !entry->guest || !entry->guest->notes || !entry->record.is_whole) {
         entry_end(entry, RECORD_ENDED, "stopped as asked");
     } else if (entry->guest->power) {
         entry->guest->is_stopping = true;
+        entry->guest->may_wait_for_disk = may_wait_for_disk;
         power_stop(entry->guest->power, grace_ms);
     }
     /* Else its monitor is being opened, and the command comes again. */
@@ -188,6 +198,7 @@ void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command)
 
     if (guest->power && command->number > guest->notes->reboot_done) {
         guest->notes->reboot_begun = command->number;
+        guest->may_wait_for_disk = command->waits_for_disk;
         power_reboot(guest->power, command->grace_ms);
     }
 }

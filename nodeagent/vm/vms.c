@@ -123,7 +123,7 @@ static void end_do(struct vms *vms, const struct digest *vm, const Tccp__VmComma
         if (is_destroy) {
             entry_end(entry, RECORD_DESTROYED, "destroyed as asked");
         } else {
-            entry_stop(entry, command->grace_ms);
+            entry_stop(entry, command->grace_ms, command->waits_for_disk);
         }
         return;
     case COMMAND_REPORT:

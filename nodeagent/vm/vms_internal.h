@@ -136,6 +136,7 @@ struct entry_guest {
     struct timer *run_timer;
     struct run_watch run_watch;
     bool is_stopping;
+    bool may_wait_for_disk; /* as the last command to stop or reboot has asked */
 
     /* From when the guest first runs until the monitor is closed. */
     struct usage_meter *meter;
@@ -344,7 +345,7 @@ void entry_power_event(struct vm_entry *entry, const char *name);
 void entry_power_close(struct vm_entry *entry);
 Tccp__BootCondition entry_boot_condition(const struct vm_entry *entry);
 /* VM_ACTION_STOP and VM_ACTION_REBOOT. The first ends a VM of either version. */
-void entry_stop(struct vm_entry *entry, uint64_t grace_ms);
+void entry_stop(struct vm_entry *entry, uint64_t grace_ms, bool may_wait_for_disk);
 void entry_reboot(struct vm_entry *entry, const Tccp__VmCommand *command);
 bool entry_is_rebooting(const struct vm_entry *entry);
 

@@ -161,6 +161,11 @@ static bool grace_is_possible(struct admin_call *call, uint64_t grace_ms)
     return grace_ms <= CORE_GRACE_MAX_MS;
 }
 
+static bool has_disk_waits(const struct admin_call *call)
+{
+    return registry_level(admin_registry(call->session->admin)) >= LEVEL_DISK_WAITS;
+}
+
 void admin_vm_stop(struct admin_call *call)
 {
     const Tccp__VmStop *request = call->request->vm_stop;
@@ -170,6 +175,7 @@ void admin_vm_stop(struct admin_call *call)
     if (vm && grace_is_possible(call, request->grace_ms)) {
         /* Others have no button, and the level in use may have no such field. */
         command.vm.grace_ms = vm_has_setup(vm) ? request->grace_ms : 0;
+        command.vm.waits_for_disk = request->waits_for_disk && has_disk_waits(call);
         admin_change_vm(call, vm, &command);
     }
 }
@@ -183,6 +189,7 @@ void admin_vm_reboot(struct admin_call *call)
                               .vm = {.grace_ms = request->grace_ms}};
 
     if (vm && grace_is_possible(call, request->grace_ms)) {
+        command.vm.waits_for_disk = request->waits_for_disk && has_disk_waits(call);
         admin_change_vm(call, vm, &command);
     }
 }

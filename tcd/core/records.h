@@ -212,6 +212,7 @@ struct vm_guest {
     uint64_t stop_grace_ms;                  /* while stop_requested */
     bool reboot_requested;                   /* and its node has not carried that out yet */
     uint64_t reboot_number, reboot_grace_ms; /* of the last request */
+    bool waits_for_disk;                     /* for the stop or reboot that was last requested */
     uint64_t rebooted_at_s;
     struct bytes last_words; /* sealed under K_VM; from its end to its next start */
 };

@@ -121,6 +121,16 @@ escapes_doom()
     pid_alive "$1"
 }
 
+# hang PID: holds its main thread until the process "hang" ends. The launcher would undo a SIGSTOP at the next renewal.
+hang()
+{
+    process_start hang python3 -c '
+import ctypes, signal, sys
+for request in 0x4206, 0x4207:  # PTRACE_SEIZE, PTRACE_INTERRUPT
+    assert ctypes.CDLL(None).ptrace(request, int(sys.argv[1]), None, None) == 0
+signal.pause()' "$1"
+}
+
 # --- what a cluster of three is asked ---
 
 # Fails if no member leads at this moment. A frozen one is not asked, because it would not answer.

@@ -87,7 +87,8 @@ static enum exit_code step_send(struct rekey *rekey, Tccp__VmRekey message)
 static enum exit_code vm_stop(struct rekey *rekey, struct digest id)
 {
     const struct hex_digest word = hex_digest(&id);
-    const struct vm_target target = {word.text, .if_needed = true, .waits = true};
+    const struct vm_target target = {word.text, .if_needed = true, .waits = true,
+                                     .refuses_power_cut = true};
     OWN(vm_result) struct vm_result result = {0};
 
     session_restart_timeout(rekey->session);

@@ -82,6 +82,7 @@ enum exit_code client_vm_stop(struct client_session *session, const struct vm_ta
                                  NULL};
 
     stop.grace_ms = grace_ms;
+    stop.waits_for_disk = target->refuses_power_cut;
     CLIENT_TRY(vm_target_find(session, target, result));
     if (target->if_needed && is_stopped(result->vm, NULL)) {
         return EXIT_DONE;
@@ -105,6 +106,7 @@ enum exit_code client_vm_reboot(struct client_session *session, const struct vm_
                                  NULL, NULL};
 
     reboot.grace_ms = grace_ms;
+    reboot.waits_for_disk = target->refuses_power_cut;
     CLIENT_TRY(vm_target_find(session, target, result));
     CLIENT_TRY(vm_shutdown_check(session_context(session), target, result->vm, grace_ms));
     CLIENT_TRY(vm_goal_reach(session, target, &goal, result));

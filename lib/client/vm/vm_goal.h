@@ -13,8 +13,9 @@
 struct vm_target {
     const char *word; /* the name or id of the VM */
     bool if_needed;
-    bool waits;             /* until the change has taken effect; see vm_wait_patiently() */
-    bool refuses_power_cut; /* see vm_shutdown_check() */
+    bool waits; /* until the change has taken effect; see vm_wait_patiently() */
+    /* A shutdown does not begin while the guest waits for its disk, and outlasts a later wait. */
+    bool refuses_power_cut;
 };
 
 /* Pass it zeroed, and free it even after a failure. */

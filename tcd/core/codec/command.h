@@ -697,6 +697,7 @@ struct command {
             bool accepts_rollback;            /* RESTART_AUTHORIZED, DISK_ATTACHED */
             struct vm_hardware hardware;      /* VM_LOCATED */
             uint64_t grace_ms;                /* VM_STOP_ and _REBOOT_REQUESTED, HEALTH_RESUMED */
+            bool waits_for_disk;              /* VM_STOP_ and _REBOOT_REQUESTED */
             uint64_t reboot_number;           /* VM_REBOOTED, VM_NUMBERS_RECALLED */
             uint64_t allow_number;            /* VM_NUMBERS_RECALLED */
             struct recalled_run run;          /* VM_RUN_RECALLED */

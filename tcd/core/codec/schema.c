@@ -632,7 +632,8 @@ BODY(LAUNCHED, launched,
     DIGEST(proof, vm.proof));
 BODY(VM_STOP_REQUESTED, vm_stop_requested,
     DIGEST(vm, vm.vm),
-    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(waits_for_disk, vm.waits_for_disk));
 BODY(VM_STOPPED, vm_stopped,
     DIGEST(vm, vm.vm),
     ENUM(cause, vm.cause, stop_causes),
@@ -699,7 +700,8 @@ BODY(VM_NUMBERS_RECALLED, vm_numbers_recalled,
     VALUE(reboot_number, vm.reboot_number));
 BODY(VM_REBOOT_REQUESTED, vm_reboot_requested,
     DIGEST(vm, vm.vm),
-    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS));
+    VALUE_IN(grace_ms, vm.grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(waits_for_disk, vm.waits_for_disk));
 BODY(VM_REBOOTED, vm_rebooted,
     DIGEST(vm, vm.vm),
     VALUE(number, vm.reboot_number));
@@ -1157,6 +1159,7 @@ static LAYOUT(guest_record, struct vm_guest,
     VALUE(reboot_requested, reboot_requested),
     VALUE(reboot_number, reboot_number),
     VALUE_IN(reboot_grace_ms, reboot_grace_ms, 0, CORE_GRACE_MAX_MS),
+    VALUE(waits_for_disk, waits_for_disk),
     VALUE(rebooted_at_s, rebooted_at_s),
     BYTES(last_words, last_words, 0, CORE_LAST_WORDS_SIZE_MAX));
 

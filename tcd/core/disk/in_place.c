@@ -178,7 +178,7 @@ enum refusal_code in_place_request(struct registry *registry, const struct comma
     suspension_discard(vm);
     if (!vm_has_ended(vm)) {
         ownership_note_action(registry, vm, ACTION_STOP);
-        guest_request_stop(vm, 0);
+        guest_request_stop(vm, 0, false);
         vm->stop_requested = true;
     } else {
         vm_decide_stopped(registry, vm);

@@ -1,5 +1,6 @@
 #include "tcd/core/vm/guests.h"
 
+#include "lib/base/arithmetic.h"
 #include "lib/protocol/vm/guest_machine.h"
 #include "tcd/core/audit.h"
 #include "tcd/core/net/networks.h"
@@ -61,10 +62,14 @@ void guest_audit(struct registry *registry, const struct vm *vm)
     }
 }
 
-void guest_request_stop(struct vm *vm, uint64_t grace_ms)
+void guest_request_stop(struct vm *vm, uint64_t grace_ms, bool waits_for_disk)
 {
-    if (vm_has_setup(vm) && (!vm->stop_requested || grace_ms < vm->guest.stop_grace_ms)) {
+    if (vm_has_setup(vm) && !vm->stop_requested) {
         vm->guest.stop_grace_ms = grace_ms;
+        vm->guest.waits_for_disk = waits_for_disk;
+    } else if (vm_has_setup(vm)) {
+        vm->guest.stop_grace_ms = min_u64(vm->guest.stop_grace_ms, grace_ms);
+        vm->guest.waits_for_disk &= waits_for_disk;
     }
     vm->guest.reboot_requested = false;
 }
@@ -135,6 +140,7 @@ enum refusal_code guest_request_reboot(struct registry *registry, const struct c
     vm->guest.reboot_requested = true;
     vm->guest.reboot_number = state_dated_number_after(registry, vm->guest.reboot_number);
     vm->guest.reboot_grace_ms = command->vm.grace_ms;
+    vm->guest.waits_for_disk = command->vm.waits_for_disk;
     vm_note_aside(registry, vm);
     return REFUSAL_NONE;
 }

@@ -17,8 +17,8 @@ enum refusal_code guest_resize(struct registry *registry, const struct command *
 /* Before the VM has an owner; and into the leaf of its launch. */
 void guest_launch(struct registry *registry, struct vm *vm, const struct guest_launch *launch);
 void guest_audit(struct registry *registry, const struct vm *vm);
-/* Before stop_requested is set. */
-void guest_request_stop(struct vm *vm, uint64_t grace_ms);
+/* Before stop_requested is set. A later request can only make the stop come sooner. */
+void guest_request_stop(struct vm *vm, uint64_t grace_ms, bool waits_for_disk);
 /* Drops what the state that it has now leaves no room for. */
 void guest_follow_state(struct vm *vm);
 /* After VM_STOPPED from this node has ended it. */

@@ -272,7 +272,11 @@ static enum refusal_code begin(struct registry *registry, struct vm *old, struct
             old->lost_with_node ||
             (old->state == VM_RUNNING && !old->stop_requested && !vm_runs_rescue(old));
     }
-    return vm_request_stop(registry, registry->command);
+    struct command stop = *registry->command;
+
+    /* The successor gets only what reaches the disk. */
+    stop.vm.waits_for_disk = true;
+    return vm_request_stop(registry, &stop);
 }
 
 static enum refusal_code hand_over(struct registry *registry, struct vm *old, struct vm *successor)

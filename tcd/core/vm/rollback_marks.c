@@ -110,7 +110,7 @@ void rollback_call_off(struct registry *registry, struct vm *vm)
     /* A resume keeps its memory, and has its own rules in suspension.c. */
     if (vm->state == VM_LAUNCHING && !suspension_is_saved(vm)) {
         ownership_note_action(registry, vm, ACTION_STOP);
-        guest_request_stop(vm, 0);
+        guest_request_stop(vm, 0, false);
         vm->stop_requested = true;
     }
 }

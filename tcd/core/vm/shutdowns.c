@@ -148,7 +148,7 @@ enum refusal_code shutdown_begin(struct registry *registry, const struct command
     }
     ownership_note_action(registry, vm, ACTION_STOP);
     suspension_discard(vm);
-    guest_request_stop(vm, vm->shutdown.grace_ms);
+    guest_request_stop(vm, vm->shutdown.grace_ms, false);
     vm->stop_requested = true;
     vm->shutdown.has_begun = true;
     vm_note_aside(registry, vm);

@@ -339,7 +339,7 @@ enum refusal_code vm_request_stop(struct registry *registry, const struct comman
     if (vm_has_ended(vm)) {
         vm_decide_stopped(registry, vm);
     } else {
-        guest_request_stop(vm, command->vm.grace_ms);
+        guest_request_stop(vm, command->vm.grace_ms, command->vm.waits_for_disk);
         vm->stop_requested = true;
         vm_note(registry, vm, vm->state);
     }

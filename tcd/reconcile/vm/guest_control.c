@@ -181,6 +181,7 @@ void guest_control_stop(struct guest_control *guests, const struct vm *vm, const
 
     message.action = TCCP__VM_ACTION__VM_ACTION_STOP;
     message.grace_ms = pending_stop_grace_ms(vm, node);
+    message.waits_for_disk = vm->guest.waits_for_disk;
     command_send(guests, vm, node, &record->sent_stop, message.grace_ms, &message);
 }
 
@@ -300,6 +301,7 @@ bool guest_control_reconcile(struct guest_control *guests, const struct vm *vm)
         reboot.action = TCCP__VM_ACTION__VM_ACTION_REBOOT;
         reboot.number = guest->reboot_number;
         reboot.grace_ms = guest->reboot_grace_ms;
+        reboot.waits_for_disk = guest->waits_for_disk;
         command_send(guests, vm, node, &record->sent_reboot, reboot.number, &reboot);
     }
     return true;

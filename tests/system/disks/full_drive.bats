@@ -94,6 +94,55 @@ snapshot_file() {
     customer vm start db --wait
 }
 
+# The guest "late" is still there when a grace period of 20 seconds would have ended.
+outlasts_grace() {
+    sleep 25 # Only time can show that nothing happens.
+    vm_is late running
+}
+
+@test "a shutdown waits for storage that fills up or hangs meanwhile, and loses nothing" {
+    cat >late-data <<'END'
+#!/bin/sh
+# tccp.quiet
+: >/run/idle
+sleep 1
+sync
+echo "late: ready with $(ls /data | grep -c ^last) files"
+until [ -e /run/button ]; do read -r -t 0.2 _ <>/run/never; done
+dd if=/dev/urandom of=/data/next bs=1M count=4 conv=fsync && mv /data/next "$(mktemp /data/last.XXXXXX)"
+rm /run/idle
+END
+    customer vm stop db --force --wait
+    customer vm launch image --name late --node n1 --may-migrate --user-data late-data --wait
+    eventually 120 n1 -- log_has late 'ready with 0 files'
+
+    drive_fill
+    TCCP_DEFAULTS=0.5 customer vm reboot late --grace 20s --no-wait
+    outlasts_grace
+    disk_has late '.condition == "waits-for-disk"'
+    pkill -KILL -P "$(process_pid n1)" -x nodeagent
+    outlasts_grace
+    rm shared/filler
+    eventually 120 n1 -- log_has late 'ready with 1 files'
+
+    hang "$(pgrep -n -P "$(process_pid n1)" -x tccp-disk)"
+    TCCP_DEFAULTS=0.5 customer vm stop late --grace 20s --no-wait
+    outlasts_grace
+    process_end hang
+    eventually 120 n1 -- vm_is late stopped
+    [ "$(perimeter_json .detail vm get late)" = 'stopped as asked' ]
+    customer vm start late --wait
+    eventually 120 n1 -- log_has late 'ready with 2 files'
+
+    drive_fill
+    TCCP_DEFAULTS=0.5 customer vm stop late --no-wait
+    eventually 120 n1 -- disk_has late '.condition == "waits-for-disk"'
+    TCCP_DEFAULTS=0.5 customer vm stop late --force --yes
+    rm shared/filler
+    customer vm delete late --yes
+    customer vm start db --wait
+}
+
 @test "a launch on a drive without a free inode does not ask for files to be restored" {
     mount -o remount,nr_inodes="$(df --output=iused shared | tail -n 1 | xargs)" shared
     fails_with storage-unavailable customer vm launch image --name new --may-migrate --wait

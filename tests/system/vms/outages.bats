@@ -142,15 +142,6 @@ web_is() {
     web_has ".state == \"running\" and .run_condition == \"$1\" and (.detail | test(\"$2\"))"
 }
 
-# hang PID: holds its main thread until the process "hang" ends. The launcher would undo a SIGSTOP at the next renewal.
-hang() {
-    process_start hang python3 -c '
-import ctypes, signal, sys
-for request in 0x4206, 0x4207:  # PTRACE_SEIZE, PTRACE_INTERRUPT
-    assert ctypes.CDLL(None).ptrace(request, int(sys.argv[1]), None, None) == 0
-signal.pause()' "$1"
-}
-
 @test "a VM whose QEMU or disk engine hangs is not listed as running, until it recovers" {
     only_with_all
     hang "$(perimeter_qemus n1)"

@@ -19,6 +19,11 @@ static bool may_run(void *argument)
     return !((struct owner *)argument)->is_held;
 }
 
+static bool waits_for_disk(UNUSED void *argument)
+{
+    return false;
+}
+
 static void on_rebooted(void *argument)
 {
     ((struct owner *)argument)->rebooted = true;
@@ -45,7 +50,8 @@ static void on_event(void *argument, const char *name, const struct qmp_value *d
 
 static void owner_begin(struct world *world, enum qmp_start start)
 {
-    static const struct power_handlers handlers = {may_run, on_rebooted, on_stop_due, on_panicked};
+    static const struct power_handlers handlers = {may_run, waits_for_disk, on_rebooted,
+                                                   on_stop_due, on_panicked};
 
     owner = (struct owner){0};
     assert_ok(power_new(&world->loop, world->vm.vm, start, &handlers, &owner, &owner.power));

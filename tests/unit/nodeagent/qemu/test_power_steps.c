@@ -129,6 +129,29 @@ TEST(a_grace_only_gets_shorter)
     assert_string_equal(run(&bench, 1), "S");
 }
 
+TEST(an_extension_gives_the_shortest_grace_period_again)
+{
+    struct bench bench = bench_new();
+
+    power_state_stop(&bench.power, GRACE_MS, bench.now_ms);
+    power_state_stop(&bench.power, 100, bench.now_ms);
+    assert_string_equal(run(&bench, 99), "b");
+    power_state_extend(&bench.power, bench.now_ms);
+    power_state_stop(&bench.power, GRACE_MS, bench.now_ms);
+    assert_string_equal(run(&bench, 99), "");
+    assert_string_equal(run(&bench, 1), "S");
+}
+
+TEST(a_forced_reboot_is_never_extended)
+{
+    struct bench bench = bench_new();
+
+    power_state_reboot(&bench.power, GRACE_MS, bench.now_ms);
+    power_state_reboot(&bench.power, 0, bench.now_ms);
+    power_state_extend(&bench.power, bench.now_ms);
+    assert_non_null(strstr(run(&bench, 0), "cR"));
+}
+
 TEST(a_stop_is_due_though_qemu_never_answers_or_the_guest_is_held)
 {
     struct bench silent = bench_new(), held = bench_new();

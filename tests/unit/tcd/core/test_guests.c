@@ -278,6 +278,20 @@ TEST(a_later_stop_only_shortens_the_grace)
     assert_int_equal(fixture_vm(&fixture, PLAIN)->guest.stop_grace_ms, 0);
 }
 
+TEST(a_stop_waits_for_the_disk_only_while_every_request_has_asked_for_that)
+{
+    static const bool asked[] = {true, true, false, true};
+    static const bool holds[] = {true, true, false, false};
+    struct command stop = with_grace(COMMAND_VM_STOP_REQUESTED, GUEST, 5000);
+
+    for (size_t i = 0; i < ARRAY_SIZE(asked); i++) {
+        stop.vm.waits_for_disk = asked[i];
+        fixture_must(&fixture, stop);
+        fixture_restore(&fixture);
+        assert_int_equal(fixture_vm(&fixture, GUEST)->guest.waits_for_disk, holds[i]);
+    }
+}
+
 TEST(a_guest_on_a_bad_node_has_no_grace)
 {
     fixture_must(&fixture, with_grace(COMMAND_VM_STOP_REQUESTED, GUEST, 5000));
