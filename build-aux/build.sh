@@ -136,18 +136,36 @@ build_changed_since()
     build_git diff --name-only "$1" -- && build_git ls-files --others --exclude-standard
 }
 
-# Prints those of the files on standard input that a linter has to read. The commit in build-aux/lint-passed has passed
-# all linters, so a plain ./check leaves out the files that are the same as there, unless a linter's settings are not.
+# The commit in build-aux/last-passed has passed ./check with the linters and the sanitizers. This prints the files that
+# differ from it, and fails if the history lacks it.
+build_changed_since_last_pass()
+{
+    local commit
+
+    commit=$(cat "$top/build-aux/last-passed" 2>/dev/null) && build_has_commit "$commit" &&
+        build_changed_since "$commit"
+}
+
+# Prints those of the files on standard input that a linter has to read. A plain ./check leaves out the files that have
+# passed already, unless a linter's settings have changed.
 build_files_to_lint()
 {
-    local passed changed
+    local changed
 
-    if [ "${TCCP_CHECK_LEVEL:-all}" != all ] && passed=$(cat "$top/build-aux/lint-passed" 2>/dev/null) &&
-        build_has_commit "$passed" && changed=$(build_changed_since "$passed") &&
+    if [ "${TCCP_CHECK_LEVEL:-all}" != all ] && changed=$(build_changed_since_last_pass) &&
         ! grep -qE '(^|/)\.(clang-tidy|clang-format|shellcheckrc)$|^tests/rules/ignored_assertions\.jq$' \
             <<<"$changed"; then
         grep -xFf <(printf '%s\n' "$changed") || [ $? = 1 ]
     else
         cat
     fi
+}
+
+# Whether all code and all tests are those that have passed under the sanitizers.
+build_has_passed_sanitizers()
+{
+    local changed
+
+    changed=$(build_changed_since_last_pass) &&
+        ! grep -qvE '^$|\.md$|^tests/durations/|^build-aux/last-passed$' <<<"$changed"
 }

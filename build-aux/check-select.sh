@@ -113,21 +113,32 @@ select_fast()
     all_selected_are_among "${plain[@]}"
 }
 
-# The same for a plain ./check. It also sets `sanitized` and `sanitized_programs`, for the build under sanitizers.
+# Prints the tests that are built while the others run. Without the sanitizers, those are only the unit tests.
+deferred_tests()
+{
+    if [ "$deferred_kind" = sanitize ]; then
+        matching "${sanitized_tests[@]}" <<<"$short_tests"
+    else
+        matching "${sanitized_tests[@]}" <<<"$short_tests" | without "${memory_tests[@]}" |
+            grep -xFf <(matching "${unit_tests[@]}" <<<"$short_tests")
+    fi
+}
+
+# The same as select_fast for a plain ./check. It also sets `deferred` and `deferred_programs`.
 select_normal()
 {
     select_begin
     mapfile -t plain < <({
-        without "${sanitized_tests[@]}" <<<"$short_tests" | matching "${first_tests[@]}" '*'
+        grep -vxFf <(deferred_tests) <<<"$short_tests" | without "${unit_tests[@]}" | matching "${first_tests[@]}" '*'
         matching "${memory_tests[@]}" <<<"$all_tests"
     } | only_selected | without_extended)
     mapfile -t plain_programs < <({
         without "${unit_tests[@]}" <<<"$test_programs"
         matching "${memory_tests[@]}" <<<"$all_tests"
     } | without_other_tests "${plain[@]}")
-    mapfile -t sanitized < <(matching "${sanitized_tests[@]}" <<<"$short_tests" | only_selected)
-    mapfile -t sanitized_programs < <(programs_for "${sanitized[@]}")
-    all_selected_are_among "${plain[@]}" "${sanitized[@]}"
+    mapfile -t deferred < <(deferred_tests | only_selected)
+    mapfile -t deferred_programs < <(programs_for "${deferred[@]}")
+    all_selected_are_among "${plain[@]}" "${deferred[@]}"
 }
 
 # without_other_tests TEST...: if the user has named programs, drops all other tests from the input. A whole run builds
@@ -143,5 +154,5 @@ without_other_tests()
 
 selected_need_the_release()
 {
-    (cd "$top" && grep -qs releases "${plain[@]}" "${sanitized[@]}")
+    (cd "$top" && grep -qs releases "${plain[@]}" "${deferred[@]}")
 }

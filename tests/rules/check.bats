@@ -173,7 +173,7 @@ ran() {
     git init -q
     git add same edited
     git -c user.name=test -c user.email=test@example.org commit -qm passed
-    git rev-parse HEAD >build-aux/lint-passed
+    git rev-parse HEAD >build-aux/last-passed
     echo text | tee edited >added
     candidates=$'added\nedited\nsame'
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = $'added\nedited' ]
@@ -181,8 +181,28 @@ ran() {
     touch .clang-tidy
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
     rm .clang-tidy
-    printf '%040d\n' 1 >build-aux/lint-passed
+    printf '%040d\n' 1 >build-aux/last-passed
     [ "$(TCCP_CHECK_LEVEL=normal build_files_to_lint <<<"$candidates")" = "$candidates" ]
+}
+
+@test "the sanitizers are left out only while nothing but documents differs from the commit that has passed" {
+    echo 'sanitized_tests=(one two) memory_tests=(none)' >>tests/plan.sh
+    printf '%s\n' build/ autom4te.cache/ '*~' Makefile.in configure aclocal.m4 >.gitignore
+    git init -q
+    git add .
+    git -c user.name=test -c user.email=test@example.org commit -qm passed
+    git rev-parse HEAD >build-aux/last-passed
+    echo More. >>README.md
+    checks 0 '2 passed, 0 failed'
+    ran one,two
+    [[ $output == *'skipped: sanitizers'* ]]
+    [ ! -e build/sanitize ]
+    checks 0 '1 passed, 0 failed' --sanitize two
+    [ -e build/check-logs/tests-sanitize/tests/system/two.log ]
+    checks 64 'includes the sanitizers' --sanitize --all
+    touch new.c
+    checks 0 '1 passed, 0 failed' one
+    [ -e build/check-logs/tests-sanitize/tests/unit/one.log ]
 }
 
 @test "a large machine runs eight tests at a time" {
