@@ -4,7 +4,7 @@
 
 unit_tests=(tests/{unit,property,protocol}/'*' 'fuzz/*')
 fast_tests=(quickstart lifecycle "${unit_tests[@]}" test_links test_interface test_code_tables)
-# If a plain ./check uses the sanitizers, it runs these under them, and does not build or run them a second time without.
+# If a plain ./check uses the sanitizers, it runs these under them, and not a second time without.
 sanitized_tests=(ceph disks recovery lifecycle test_client scheduled cluster suspend test_host ec2
     test_registrant 'test_migration_link*' cluster_backup nodeagent "${unit_tests[@]}")
 # These are the exceptions. They examine their own memory, which a sanitizer changes.
