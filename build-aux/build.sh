@@ -90,6 +90,19 @@ build_configure()
     printf '%s\n' "$wanted" >"$folder/.configured"
 }
 
+# build_alone FOLDER COMMAND...: runs the command once nobody else builds there. ./quickstart and ./check share build/.
+build_alone()
+{
+    mkdir -p "$1" && (flock 9 && "${@:2}" 9>&-) 9<"$1"
+}
+
+# build_announce_wait FOLDER
+build_announce_wait()
+{
+    [ ! -d "$1" ] || flock --nonblock "$1" true ||
+        printf 'Another ./check or ./quickstart is building in %s/. Waiting for it ...\n' "${1##*/}"
+}
+
 # build_unpack_dist BUILD FOLDER: makes the tarball in the configured folder BUILD, and unpacks it as FOLDER. A file that
 # was there with other content is given the time of now: it may have been edited before its last object was made.
 build_unpack_dist()

@@ -167,7 +167,7 @@ parts_run_selected()
 {
     local number programs
 
-    stage build build_plain || return
+    stage_build || return
     mapfile -t programs < <(for number in "$@"; do part_programs "$number"; done)
     all_selected_are_among "${programs[@]}" || return
     for number in "$@"; do
@@ -183,7 +183,7 @@ parts_run()
 {
     local number digest results start passed_before failed_before
 
-    stage build build_plain || return
+    stage_build || return
     digest=$(sources_digest)
     for number in "$@"; do
         printf '\n=== part %d of %d: %s\n' "$number" ${#part_kinds[@]} "${part_titles[number]}"

@@ -62,7 +62,9 @@ all_selected_are_among()
 
     for pattern in "${selected[@]}"; do
         [ -z "$(printf '%s\n' "$@" | matching "$pattern")" ] || continue
-        if [ -n "$(list tests | matching "$pattern")" ]; then
+        if [ -n "$(list tests | matching "$pattern")" ] && [ "$level" = all ]; then
+            fail "${pattern@Q} is not in these parts; ./check --all ${pattern@Q} finds its part"
+        elif [ -n "$(list tests | matching "$pattern")" ]; then
             fail "${pattern@Q} belongs to a longer run; ./check --all ${pattern@Q} runs only that"
         else
             fail "${pattern@Q} is not a test program; make -sC ${build@Q} list-tests shows them"
@@ -71,16 +73,34 @@ all_selected_are_among()
     done
 }
 
-# Refuses a misspelled name before anything is built. It knows only which files exist or are named in makefiles.
+# Prints what may be a test program, before anything is built: the files that exist or are named in makefiles.
+candidates()
+(
+    cd "$top" || exit
+    find tests fuzz \( -name corpus -o -name vectors -o -name durations \) -prune -o -type f -print 2>/dev/null |
+        sed 's/\.c$//'
+    grep -rhoE --include=local.mk 'tests/[a-z0-9_/]+' tests
+)
+
+selected_must_be_sanitized()
+{
+    local pattern
+
+    for pattern in "${selected[@]}"; do
+        [ -n "$(candidates | matching "$pattern" | matching "${sanitized_tests[@]}")" ] ||
+            usage_error "${pattern@Q} does not run under sanitizers; sanitized_tests in tests/plan.sh lists what does"
+    done
+}
+
+# Refuses a misspelled name at once.
 selected_must_exist()
 {
     local files pattern name similar
 
-    files=$(cd "$top" && find tests fuzz -name corpus -prune -o -name vectors -prune -o -type f -print 2>/dev/null |
-        sed 's/\.c$//'
-        grep -rhoE --include=local.mk 'tests/[a-z0-9_/]+' tests)
+    files=$(candidates)
     for pattern in "${selected[@]}"; do
         [ -z "$(matching "$pattern" <<<"$files")" ] || continue
+        [[ $pattern != @(fast|all|extended|sanitize|list|help) ]] || usage_error "did you mean --$pattern?"
         name=${pattern##*/}
         name=${name#test_}
         similar=$(grep -E '/test_[^/]*$|\.bats$' <<<"$files" | sed 's|.*/||; s/\..*//' | sort -u |

@@ -29,8 +29,9 @@ summary()
     for line in "${background[@]}"; do
         kill -- "-$line" 2>/dev/null
     done
-    [ "$finished" = yes ] || fail "check did not run to its end"
-    printf '\n== summary (level %s, %d skipped)\n' "$level" "$skipped"
+    [ "$finished" != interrupted ] || fail "check was interrupted, and did not run to its end"
+    [ "$finished" != no ] || fail "check did not run to its end"
+    printf '\n== summary (level %s, %d skipped)\n' "$level${extended:+, extended}" "$skipped"
     for line in "${stage_times[@]}"; do
         printf '   %s\n' "$line"
     done

@@ -40,9 +40,15 @@ build_tests()
     limited make -C "$1" -k -j"$jobs" "${test_build[@]}" "check_PROGRAMS=${*:2}" TESTS= check
 }
 
-build_plain()
+build_product()
 {
     build_autotools && build_in "$build" "$BUILD_CFLAGS"
+}
+
+stage_build()
+{
+    build_announce_wait "$build"
+    stage build build_alone "$build" build_product
 }
 
 # build_fuzzers PROGRAM...

@@ -152,6 +152,7 @@ ran() {
     checks 1 '0 passed, 1 failed' image_store_s3
     [[ $output == *"./check --all 'image_store_s3' runs only that"* ]]
     checks 1 '0 passed, 1 failed' --part 1 two image_store_s3
+    [[ $output == *'is not in these parts'* ]]
 }
 
 @test "a whole run leaves the extended tests out, and fails if a claim needs one of them" {
@@ -205,6 +206,19 @@ ran() {
     [ -e build/check-logs/tests-sanitize/tests/unit/one.log ]
 }
 
+@test "a check waits while ./quickstart builds in the same directory" {
+    mkfifo gate
+    # shellcheck disable=SC2016  # for that shell
+    process_start builder bash -c '. build-aux/build.sh && build_alone "$PWD/build" cat gate'
+    wait_until 60 refute flock --nonblock build true
+    process_start check "${as_user[@]}" ./check two
+    wait_until 120 grep 'is building in build/. Waiting' "$run/check.log"
+    wait_until 60 grep -x '== build' "$run/check.log"
+    [ ! -e build/Makefile ]
+    : >gate
+    wait_until 120 grep -x '1 passed, 0 failed' "$run/check.log"
+}
+
 @test "a large machine runs eight tests at a time" {
     cores=64 checks 0 '1 passed, 0 failed' --fast
     grep -e -j8 build/check-logs/tests/tests/unit/one.log
@@ -251,6 +265,11 @@ ran() {
     checks 64 'shows the parts' --part
     checks 64 'or --part' --fast --all
     checks 64 'or --part' --again
+    checks 64 'or --sanitize' --extended --fast
+    checks 64 'or --sanitize' --extended --sanitize
+    checks 64 'lists what does' --sanitize one two
+    checks 64 'parts of --all' --list --fast
+    checks 64 'did you mean --fast?' fast
     [ ! -e build/Makefile ]
 }
 
