@@ -100,7 +100,7 @@ static bool was_reset(const Tccp__VmStatus *vm)
 enum exit_code client_vm_reboot(struct client_session *session, const struct vm_target *target,
                                 uint64_t grace_ms, struct vm_result *result)
 {
-    const struct vm_wait wait = {.until = "was reset", .is_over = was_reset};
+    const struct vm_wait wait = {.until = "has been reset", .is_over = was_reset};
     Tccp__VmReboot reboot = TCCP__VM_REBOOT__INIT;
     const struct vm_goal goal = {"reboot the VM", ADMIN_REQUEST(vm_reboot, &reboot), &reboot.vm,
                                  NULL, NULL};
