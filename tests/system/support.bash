@@ -298,6 +298,12 @@ vm_is()
     shown_is "$(perimeter_json .state vm get "$1")" "$2"
 }
 
+# lists_copy STATUS: a node that is reconnecting or slow is missing from the list, so wait for this.
+lists_copy()
+{
+    customer vm disk copies -o json | jq -e --arg status "$1" 'any(.status == $status)'
+}
+
 vm_id()
 {
     perimeter_json .vm vm get "$1"

@@ -195,7 +195,7 @@ uses_less_than() {
     image=$(vm_id db)
     customer vm delete db --yes
     eventually 90 n1 n2 -- pool rbd info "deleted.0.$image"
-    customer vm disk copies | grep deleted
+    eventually 90 n1 n2 -- lists_copy deleted
     customer vm rescue --from-nodes db --image image --out rescued
     customer vm import rescued --name rescued --user-data user-data --wait
     boots_with rescued "$(<rows.last)"

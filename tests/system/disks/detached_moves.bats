@@ -226,7 +226,7 @@ move_meets() {
     [[ $output == *"they are missing"*"vm disk copies"* ]]
     eventually 30 n1 tc1 -- test ! -e "$(files n1)"
     [ -s "$(files n1 set-aside)/0.tree" ]
-    customer vm disk copies | grep set-aside
+    eventually 90 tc1 n1 -- lists_copy set-aside
 
     mv "$(files n1 set-aside)" "$(files n2)"
     rmdir n1/state/disks/set-aside

@@ -194,7 +194,7 @@ snapshot_create() {
     customer vm snapshot delete end deleted --yes
     eventually 30 tc1 n1 n2 -- test ! -e "shared/$disk/$deleted.tree" -a ! -e "shared/$disk/$forgotten.tree"
     [ "$(find shared/set-aside -name '*.tree')" = "shared/set-aside/$disk/0.tree" ]
-    customer vm disk copies | grep set-aside
+    eventually 90 tc1 n1 n2 -- lists_copy set-aside
     customer vm rescue "shared/set-aside/$disk" --image image --out rescued
     customer image verify rescued
 }
