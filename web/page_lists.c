@@ -137,7 +137,7 @@ static struct page_item node_item(const struct web_snapshot *snapshot, size_t in
 
     if (verdict != WIRE_NODE_GOOD) {
         item.tone = verdict == WIRE_NODE_NEVER_SEEN ? TONE_IDLE : TONE_BAD;
-    } else if (*node->drive || node->n_unmarked || node->ek_needs_decision ||
+    } else if (*node->drive || *node->bond || node->n_unmarked || node->ek_needs_decision ||
                (space && space->low)) {
         item.tone = TONE_WARN;
         item.is_state_good = true;
@@ -180,6 +180,9 @@ static void node_cells(struct writer *out, const struct web_snapshot *snapshot,
                  strcmp(node->drive, drive_condition_name(DRIVE_DEGRADED)) == 0
                      ? "its mirror has only one complete drive"
                      : "its drive has failed");
+    }
+    if (*node->bond) {
+        note_add(note, "a bond has lost a link");
     }
     if (node->n_unmarked) {
         note_add(note, "%s is down, not mounted or not marked", node->unmarked[0]);

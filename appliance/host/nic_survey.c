@@ -8,22 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* IEEE 802.1AX: the port has had no LACP frame from its partner, and uses default values. */
-enum { LACP_STATE_DEFAULTED = 0x40 };
-
-static enum nic_link link_read(const char *directory)
-{
-    /* A NIC that is down has no value here. */
-    const char carrier = *sysfs_line(directory, "carrier").text;
-
-    if (carrier != '1') {
-        return carrier ? NIC_NO_LINK : NIC_UNUSED;
-    }
-    return sysfs_number(directory, "bonding_slave/ad_actor_oper_port_state") & LACP_STATE_DEFAULTED
-               ? NIC_NO_LACP
-               : NIC_UP;
-}
-
 void nic_survey_take(const char *root, struct nic_survey *ret_survey)
 {
     char pattern[PATH_MAX];
@@ -42,7 +26,7 @@ void nic_survey_take(const char *root, struct nic_survey *ret_survey)
             continue;
         }
         (void)snprintf(nic->name, sizeof nic->name, "%s", name);
-        nic->link = link_read(directory);
+        nic->link = nic_link_read(directory);
         nic->errors = sysfs_number(directory, "statistics/rx_errors") +
                       sysfs_number(directory, "statistics/tx_errors");
         ret_survey->count++;

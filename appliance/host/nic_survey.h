@@ -3,10 +3,9 @@
 #define TCCP_APPLIANCE_NIC_SURVEY_H
 
 #include "lib/appliance/host_network.h"
+#include "lib/appliance/nic_link.h"
 
 enum { NIC_SENTENCE_SIZE = 300 };
-
-enum nic_link { NIC_UNUSED, NIC_NO_LINK, NIC_NO_LACP, NIC_UP };
 
 struct surveyed_nic {
     char name[INTERFACE_NAME_SIZE];

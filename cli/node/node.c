@@ -30,6 +30,7 @@ static const struct column columns[] = {
     {"UNMARKED", "unmarked", 0},
     {"DISK LOW", "disk_low", 0},
     {"DRIVE", "drive", 0},
+    {"BOND", "bond", 0},
     {"DEDICATION", "dedication", 0},
     {"RESERVED FOR", "reserved_for", 0},
     {"MEMORY", "memory_size", COLUMN_WIDE | COLUMN_BYTES},
@@ -90,6 +91,7 @@ static const struct column detail_columns[] = {
     {"UNMARKED", "unmarked", 0},
     {"DISK LOW", "disk_low", 0},
     {"DRIVE", "drive", 0},
+    {"BOND", "bond", 0},
     {"DISK SPACE", "disk_space", COLUMN_BYTES},
     {"DISK TAKEN", "disk_taken", COLUMN_BYTES},
     {"FREE SPACE", "space_text", 0},
@@ -118,6 +120,7 @@ static const struct answer_rule node_rules[] = {
     {"version", .show = SHOW_OR_NULL},
     {"commit", .show = SHOW_OR_NULL},
     {"drive", .show = SHOW_OR_NULL},
+    {"bond", .show = SHOW_OR_NULL},
     {"dedication", .show = SHOW_OR_NULL},
     {"reserved_for", .show = SHOW_OR_NULL},
     {"storage", .show = SHOW_OR_NULL},
@@ -403,7 +406,10 @@ OPTIONS(node_replace_options) = {
 const struct cli_command node_commands[] = {
     {"node", "list", "", 0, 0, "list the nodes",
      "APPRAISED BY says whether the verdict comes from the `current` version of the node's policy, "
-     "or from an `older` one.\n"
+     "or from an `older` one. UNMARKED names directories that are not mounted or marked as "
+     "storage, and DISK LOW those that are nearly full. DRIVE and BOND show a failed or degraded "
+     "drive, and a bond of NICs that has lost a link. DEDICATION says whether the node can take a "
+     "dedicated VM.\n"
      "With -o wide, the list also shows what each node offers to VMs, and how much of its "
      "memory is in use.",
      NULL, node_list},

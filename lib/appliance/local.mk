@@ -11,6 +11,7 @@ lib_appliance_libappliance_a_SOURCES = \
 	%D%/host_settings.c %D%/host_settings.h \
 	%D%/image_identity.c %D%/image_identity.h \
 	%D%/init_link.c %D%/init_link.h \
+	%D%/nic_link.c %D%/nic_link.h \
 	%D%/signed_variable.c %D%/signed_variable.h \
 	%D%/sysfs.c %D%/sysfs.h \
 	%D%/volume.c %D%/volume.h

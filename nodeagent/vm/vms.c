@@ -1,5 +1,6 @@
 #include "nodeagent/vm/vms.h"
 
+#include "lib/appliance/nic_link.h"
 #include "lib/base/descriptor.h"
 #include "lib/base/log.h"
 #include "lib/base/message.h"
@@ -504,6 +505,16 @@ static void forget_old_ends(struct vms *vms)
     }
 }
 
+static void bonds_poll(struct vms *vms)
+{
+    const bool was_degraded = vms->is_bond_degraded;
+
+    vms->is_bond_degraded = nic_bond_is_degraded("");
+    if (vms->is_bond_degraded != was_degraded && vms->is_listed) {
+        vms_send_inventory(vms);
+    }
+}
+
 void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
 {
     struct registrant_identity identity;
@@ -520,6 +531,7 @@ void vms_renewed(struct vms *vms, uint64_t renewed_ms, bool is_new_connection)
         entry_suspend_report_failure(entry);
     }
     vms_cpu_poll(vms);
+    bonds_poll(vms);
     disk_service_checkpoint(vms->disks, TAKE(vms->owes_checkpoints) || is_new_connection);
     if (is_new_connection) {
         consoles_reset(vms->consoles);

@@ -70,6 +70,7 @@ struct vms {
     uint64_t ended_count; /* VMs, since the agent started */
     bool is_listed;       /* what the launcher held when this agent started is known */
     bool owes_inventory;
+    bool is_bond_degraded; /* as of the last renewal */
     /* A VM has a new grant, before which the coordinator may have refused its checkpoints. */
     bool owes_checkpoints;
     /* The host shuts down. The VMs that this ends are not reported, or they would stay down. */

@@ -237,6 +237,7 @@ void vms_send_inventory_with(struct vms *vms, ProtobufCBinaryData *labels, size_
     host.disk_space = vms->config.disk_space;
     host.unmarked = storage_watch_unmarked(vms->config.storage);
     host.drive = drive_watch_condition(vms->config.drives);
+    host.bond_degraded = vms->is_bond_degraded;
     capabilities_write(own_capabilities(vms, &resources), &host.base);
     capabilities_write(CAPABILITY_LISTS_COPIES, &message.base);
     message.host = &host;

@@ -52,6 +52,7 @@ static void fill_condition(const struct condition *condition, uint64_t now_ms,
         item->audit_missing = report->audit_missing;
         item->disk_low = report->is_disk_low;
         item->mirror_degraded = report->is_mirror_degraded;
+        item->bond_degraded = report->is_bond_degraded;
         item->disk_filling = report->is_disk_filling;
         item->disk_in_reserve = report->is_disk_in_reserve;
         item->tpm_well = report->is_tpm_well;

@@ -106,6 +106,7 @@ static void fill_guests(Tccp__NodeStatus *item, const struct node *node, bool wi
     item->cpu_level = protobuf_string(host->cpu_level ? cpu_level_name(host->cpu_level) : "");
     item->vtpm = node_has(node, CAPABILITY_VTPM);
     item->drive = protobuf_string(drive_condition_name(host->drive));
+    item->bond = protobuf_string(host->bond_degraded ? "degraded" : "");
     item->firmwares = names;
     for (enum guest_firmware firmware = 0; firmware < FIRMWARE_COUNT; firmware++) {
         if (host->firmwares & 1U << firmware) {

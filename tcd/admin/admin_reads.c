@@ -59,6 +59,7 @@ static void count_nodes(const struct admin *admin, Tccp__StatusReply *reply)
             reply->nodes_unmarked += node->host.unmarked != 0;
             reply->nodes_drive_failed += node->host.drive == DRIVE_FAILED;
             reply->nodes_mirror_degraded += node->host.drive == DRIVE_DEGRADED;
+            reply->nodes_bond_degraded += node->host.bond_degraded;
         } else if (node_state(node) == NODE_IN_QUARANTINE ||
                    refusals_keeping_out(admin->refusals, node)) {
             reply->nodes_untrusted++;

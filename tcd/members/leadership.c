@@ -1,6 +1,7 @@
 #include "tcd/members/leadership.h"
 
 #include "lib/appliance/init_link.h"
+#include "lib/appliance/nic_link.h"
 #include "lib/base/log.h"
 #include "lib/base/version.h"
 #include "lib/transport/timer.h"
@@ -43,6 +44,7 @@ static struct peer_report own_report(const struct leadership *leadership)
     report.disk_free = statistics.disk_free;
     report.is_disk_low = statistics.is_disk_low;
     report.is_mirror_degraded = access(HOST_DEGRADED_FILE, F_OK) == 0;
+    report.is_bond_degraded = nic_bond_is_degraded("");
     conditions_rate_disk(&report, statistics.disk_size);
     /* A member that is about to be removed hands over like one that is in trouble. */
     report.can_lead = report.can_lead && !report.is_disk_low && report.is_tpm_well &&

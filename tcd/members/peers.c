@@ -39,6 +39,7 @@ enum status peer_report_pack(const struct peer_report *report, struct bytes *ret
     message.ek_not_after_s = report->ek_not_after_s;
     message.audit_missing = report->audit_missing;
     message.mirror_degraded = report->is_mirror_degraded;
+    message.bond_degraded = report->is_bond_degraded;
     message.disk_filling = report->is_disk_filling;
     message.disk_in_reserve = report->is_disk_in_reserve;
     message.disk_low = report->is_disk_low;
@@ -85,6 +86,7 @@ static bool take(const Tccp__MemberReport *message, struct peer_report *ret_repo
         .ek_not_after_s = message->ek_not_after_s,
         .audit_missing = message->audit_missing,
         .is_mirror_degraded = message->mirror_degraded,
+        .is_bond_degraded = message->bond_degraded,
         .is_disk_filling = message->disk_filling,
         .is_disk_in_reserve = message->disk_in_reserve,
         .is_disk_low = message->disk_low,

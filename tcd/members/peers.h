@@ -32,7 +32,7 @@ struct peer_report {
     uint64_t disk_free;      /* bytes */
     uint64_t ek_not_after_s; /* tcd/members/ek_ends.h; 0: not known */
     uint64_t audit_missing;  /* entries of the audit log that it lacks */
-    bool is_mirror_degraded;
+    bool is_mirror_degraded, is_bond_degraded;
     bool is_disk_filling, is_disk_in_reserve; /* see conditions_rate_disk() */
     bool is_disk_low, is_tpm_well;
     uint64_t acknowledged_term; /* This and the next two are for tcd/members/rollback.h. */

@@ -171,17 +171,22 @@ END
     closed_proof_says_yes web
 }
 
-@test "each bond survives a pulled cable, and names it" {
+@test "each bond survives a pulled cable, and the host and the coordinator report that" {
     monitor n1 'set_link net0 off'
     monitor tc1 'set_link net0 off'
     ip link set n1-0 down
     closed_eventually host_is n1 '.code == "bond-degraded" and (.text | startswith("nic-b "))'
     closed_eventually host_is tc1 '.code == "bond-degraded" and (.text | startswith("eth0 "))'
+    closed_eventually has_problem member-bond-degraded
+    closed_eventually has_problem nodes-bond-degraded
+    [ "$(tccpctl node get n1 -o json | jq -r .bond)" = degraded ]
     guest_goes_on
     ip link set n1-0 up
     monitor n1 'set_link net0 on'
     monitor tc1 'set_link net0 on'
     closed_works n1 tc1
+    closed_eventually has_problem member-bond-degraded false
+    closed_eventually has_problem nodes-bond-degraded false
 }
 
 @test "a VM runs on when the drive that its node has booted fails, and the coordinator reports that" {

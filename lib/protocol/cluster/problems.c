@@ -152,6 +152,11 @@ static void look_at_condition(const struct finder *finder, const Tccp__MemberSta
              "progress",
              "the mirror of member %s has only one complete drive", member->name);
     }
+    if (member->bond_degraded) {
+        tell(finder, PROBLEM_MEMBER_BOND_DEGRADED, member->name,
+             "look for the NIC in /proc/net/bonding on that machine" OR_HOST_STATUS,
+             "a bond of member %s has lost a link", member->name);
+    }
     if (member->clock_wrong) {
         duration_print(off_s, duration, sizeof duration);
         tell(finder, PROBLEM_CLOCK_WRONG, member->name,
@@ -411,6 +416,12 @@ static void look_at_nodes(const struct finder *finder)
              "drive to replace, or shows the rebuild's progress",
              "nodes have a mirror with only one complete drive (%u)",
              status->nodes_mirror_degraded);
+    }
+    if (status->nodes_bond_degraded) {
+        tell(finder, PROBLEM_NODES_BOND_DEGRADED, "",
+             "for operators, `tccpctl node list` names them; look for the NIC in /proc/net/bonding "
+             "on each" OR_HOST_STATUS,
+             "nodes have a bond that has lost a link (%u)", status->nodes_bond_degraded);
     }
     if (status->nodes_unmarked) {
         tell(finder, PROBLEM_NODES_UNMARKED, "",

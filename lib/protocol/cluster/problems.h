@@ -49,6 +49,7 @@ const char *severity_name(enum severity severity);
     X(MEMBER_AUDIT_BEHIND, "member-audit-behind", TICKET)                                          \
     X(MEMBER_ADDRESS_UNBOUND, "member-address-unbound", TICKET)                                    \
     X(MEMBER_BEHIND, "member-behind", TICKET)                                                      \
+    X(MEMBER_BOND_DEGRADED, "member-bond-degraded", TICKET)                                        \
     X(MEMBER_EK_ENDS, "member-ek-ends", TICKET)                                                    \
     X(MEMBER_HANDED_OVER, "member-handed-over", TICKET)                                            \
     X(MEMBER_LEAVING, "member-leaving", TICKET)                                                    \
@@ -60,6 +61,7 @@ const char *severity_name(enum severity severity);
     X(NO_FAILURE_TOLERATED, "no-failure-tolerated", PAGE)                                          \
     X(NO_LEADER, "no-leader", PAGE)                                                                \
     X(NODE_DISK_LOW, "node-disk-low", TICKET)                                                      \
+    X(NODES_BOND_DEGRADED, "nodes-bond-degraded", TICKET)                                          \
     X(NODES_DRIVE_FAILED, "nodes-drive-failed", PAGE)                                              \
     X(NODES_EK_END, "nodes-ek-end", TICKET)                                                        \
     X(NODES_EXPIRED, "nodes-expired", TICKET)                                                      \

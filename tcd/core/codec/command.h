@@ -257,6 +257,7 @@ struct host_resources {
     uint32_t health_version;           /* from LEVEL_HEALTH on */
     uint32_t unmarked;                 /* from LEVEL_STORAGE_MARKS on; bit n: enum storage_role n */
     uint32_t drive;                    /* from LEVEL_DRIVES on; enum drive_condition */
+    bool bond_degraded;                /* from LEVEL_BONDS on */
     /* From LEVEL_CPU_RECORDS on. A node that checks CPUs may not know its own yet. */
     struct cpu_reference cpu;
     /* From LEVEL_NODE_VERSIONS on. */

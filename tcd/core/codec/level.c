@@ -237,6 +237,7 @@ static const struct later {
           [211 /* commit */] = 8,
           [212 /* checks_cpu */] = 8,
           [450 /* drive */] = 8,
+          [452 /* bond_degraded */] = 9,
           [600 /* has_pool */] = 8),
     LATER(host_reported, [210 /* cpu */] = 8),
     LATER(launch_authorized,

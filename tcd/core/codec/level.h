@@ -82,6 +82,7 @@ enum {
     LEVEL_DATED_NUMBERS = 9,    /* the numbers of requests to nodes keep up with the date */
     LEVEL_ENDED_SNAPSHOTS = 9,  /* nodes tell ended snapshots from those that a rollback forgot */
     LEVEL_DISK_WAITS = 9,       /* a shutdown can wait for a disk that has failed */
+    LEVEL_BONDS = 9,            /* nodes report a bond of NICs that has lost a link */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

@@ -77,7 +77,8 @@ static bool host_is_empty(const void *part)
     return !host->memory_size && !host->cpu_count && !host->accelerator[0] && !host->cpu_model[0] &&
            !host->guest_version && !host->cpu_level && !host->firmwares && !host->network_count &&
            !host->storage[0] && !host->disk_space && !host->capabilities && !host->health_version &&
-           !host->unmarked && !host->drive && !host->version[0] && !host->commit[0];
+           !host->unmarked && !host->drive && !host->bond_degraded && !host->version[0] &&
+           !host->commit[0];
 }
 
 static bool tenancy_is_empty(const void *part)
@@ -257,6 +258,7 @@ static LAYOUT(host_resources, struct host_resources,
     TEXT(version, version),
     TEXT(commit, commit),
     VALUE_IN(drive, drive, 0, DRIVE_CONDITION_COUNT - 1),
+    VALUE(bond_degraded, bond_degraded),
     VALUE_IN(unmarked, unmarked, 0, STORAGE_ROLES_ALL));
 
 static LAYOUT(subnet, struct subnet,

@@ -91,7 +91,7 @@ static bool is_known(const struct node *node, const struct host_resources *host)
            strcmp(known->storage, host->storage) == 0 && known->disk_space == host->disk_space &&
            known->capabilities == host->capabilities &&
            known->health_version == host->health_version && known->unmarked == host->unmarked &&
-           known->drive == host->drive &&
+           known->drive == host->drive && known->bond_degraded == host->bond_degraded &&
            view_equal(known->cpu.description, host->cpu.description) &&
            strcmp(known->version, host->version) == 0 && strcmp(known->commit, host->commit) == 0 &&
            (host->network_count == 0 || memcmp(known->networks, host->networks,
@@ -100,6 +100,9 @@ static bool is_known(const struct node *node, const struct host_resources *host)
 
 static struct host_resources at_level(struct host_resources host, uint32_t level)
 {
+    if (level < LEVEL_BONDS) {
+        host.bond_degraded = false;
+    }
     if (level < LEVEL_CPU_RECORDS) {
         host.cpu = (struct cpu_reference){0};
     }
@@ -174,6 +177,7 @@ static void handle_resources(const Tccp__HostReport *message, struct host_resour
     host->health_version = message->health_version;
     host->unmarked = message->unmarked & STORAGE_ROLES_ALL;
     host->drive = message->drive < DRIVE_CONDITION_COUNT ? message->drive : DRIVE_FAILED;
+    host->bond_degraded = message->bond_degraded;
     if (typed_is_valid(TYPED_NAME, message->storage, NULL)) {
         node_text_copy(message->storage, host->storage, sizeof host->storage);
     }

@@ -253,3 +253,18 @@ TEST(a_bit_waits_for_its_level_and_ends_with_the_report_of_an_older_agent)
         assert_false(node_has(node(), row->capability));
     }
 }
+
+TEST(a_degraded_bond_waits_for_its_level_and_ends_with_the_next_report)
+{
+    Tccp__HostReport report = TCCP__HOST_REPORT__INIT;
+
+    report.bond_degraded = true;
+    world.core.registry->level = LEVEL_BONDS - 1;
+    host_reports_receive(world.leader.reconciler->hosts, node(), &report);
+    assert_false(node()->host.bond_degraded);
+    world.core.registry->level = LEVEL_BONDS;
+    (void)told_after(LATER_MS);
+    assert_true(node()->host.bond_degraded);
+    node_reports("");
+    assert_false(node()->host.bond_degraded);
+}
