@@ -413,6 +413,22 @@ static enum status chain_check(struct backup_upload *upload, struct refusal *ret
                                      entries[missing].name);
 }
 
+static enum status upload_finish(struct backup_upload *upload, struct refusal *ret_refusal)
+{
+    const Tccp__VmBackupOrder *order = upload->order;
+    const struct backup_name name = backup_name_of(order->time_s);
+
+    upload->manifest_size = order->manifest.len;
+    TRY(file_put(upload, fd_of_view("manifest", protobuf_view(order->manifest)),
+                 manifest_name(order->time_s).text, ret_refusal));
+    TRY(chain_check(upload, ret_refusal));
+    /* Only one administrator may list this directory. If a recovery forgets the backup, the others
+     * need its name. */
+    return order->is_image_store ? file_put(upload, fd_of_view("latest", view_string(name.text)),
+                                            BACKUP_LATEST_FILE, ret_refusal)
+                                 : STATUS_OK;
+}
+
 enum status backup_upload_run(struct backup_upload *upload, struct refusal *ret_refusal)
 {
     const struct backup_name name = backup_name_of(upload->order->time_s);
@@ -422,10 +438,7 @@ enum status backup_upload_run(struct backup_upload *upload, struct refusal *ret_
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_UPLOAD:
         return all_upload(upload, ret_refusal);
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_FINISH:
-        upload->manifest_size = upload->order->manifest.len;
-        TRY(file_put(upload, fd_of_view("manifest", protobuf_view(upload->order->manifest)),
-                     manifest_name(upload->order->time_s).text, ret_refusal));
-        return chain_check(upload, ret_refusal);
+        return upload_finish(upload, ret_refusal);
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_REMOVE:
         return call_run(&call, "--remove-backup", name.text, ret_refusal);
     case TCCP__VM_BACKUP_STEP__VM_BACKUP_STEP_RESTORE:

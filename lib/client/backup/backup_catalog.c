@@ -268,6 +268,27 @@ static enum exit_code place_scan(struct backup_catalog *catalog, size_t place, b
     return directory->is_recorded ? backup_directories_search(directories) : EXIT_DONE;
 }
 
+/* Another administrator's directory cannot be listed. It names its last backup, whose manifest
+ * leads to the rest of a chain that a recovery has forgotten. */
+static enum exit_code latest_chain_scan(struct backup_catalog *catalog, size_t place)
+{
+    uint64_t time_s;
+
+    CLIENT_TRY(backup_directories_latest(&catalog->directories, place, &time_s));
+    for (unsigned i = 0; i < BACKUP_FULL_EVERY_MAX; i++) {
+        OWN(message) Tccp__VmBackupManifest *manifest = NULL;
+        struct refusal refusal;
+
+        if (time_s == 0 || entry_find(catalog, time_s) || is_in_transit(catalog, time_s) ||
+            backup_catalog_read(catalog, time_s, &manifest, &refusal) != STATUS_OK) {
+            break;
+        }
+        CLIENT_TRY(entry_add(catalog, (struct backup_entry){time_s, .place = place}));
+        time_s = manifest->base_s;
+    }
+    return EXIT_DONE;
+}
+
 /* Only the present destination is worth a long wait, and only if it has the newest backup. */
 static enum exit_code places_scan(struct backup_catalog *catalog)
 {
@@ -280,10 +301,12 @@ static enum exit_code places_scan(struct backup_catalog *catalog)
     for (size_t i = 0; i < directories->count; i++) {
         const bool is_earlier = !digest_equal(&directories->at[i].id, &present);
 
-        if (!directories->at[i].is_unlisted && !backup_directories_is_others(directories, i) &&
-            !(is_earlier && skips_earlier)) {
-            CLIENT_TRY(place_scan(catalog, i, is_earlier || has_moved));
+        if (directories->at[i].is_unlisted || (is_earlier && skips_earlier)) {
+            continue;
         }
+        CLIENT_TRY(backup_directories_is_others(directories, i)
+                       ? latest_chain_scan(catalog, i)
+                       : place_scan(catalog, i, is_earlier || has_moved));
     }
     return EXIT_DONE;
 }

@@ -104,6 +104,25 @@ enum exit_code backup_directories_list(struct backup_directories *directories, s
     return EXIT_DONE;
 }
 
+enum exit_code backup_directories_latest(struct backup_directories *directories, size_t index,
+                                         uint64_t *ret_time_s)
+{
+    struct backup_name name = {""};
+    struct bytes buffer = {(uint8_t *)name.text, sizeof name.text - 1};
+    struct refusal refusal;
+    struct view content;
+
+    CLIENT_TRY(enter(directories, index, true));
+    /* Nodes of 0.4 do not write the file, and S3 answers with a refusal if one is missing. */
+    if (backup_location_read(&directories->location,
+                             backup_directories_path(directories, BACKUP_LATEST_FILE, "").text,
+                             &buffer, &content, &refusal) != STATUS_OK ||
+        !backup_name_parse(name.text, ret_time_s)) {
+        *ret_time_s = 0;
+    }
+    return EXIT_DONE;
+}
+
 struct backup_sizes {
     uint64_t manifest, parts;
 };

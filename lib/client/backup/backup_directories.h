@@ -66,6 +66,9 @@ enum exit_code backup_directories_enter(struct backup_directories *directories, 
 /* Enters a directory and lists it, or sets is_unlisted with a warning. */
 enum exit_code backup_directories_list(struct backup_directories *directories, size_t index,
                                        bool is_impatient, struct object_list *list);
+/* Enters a directory, and reads which backup was last uploaded to it, or 0 if it does not say. */
+enum exit_code backup_directories_latest(struct backup_directories *directories, size_t index,
+                                         uint64_t *ret_time_s);
 /* Whether the directory that was entered has the manifest and all parts of a backup, by their
  * sizes. A destination that refuses the listing counts as having them. */
 bool backup_directories_hold(struct backup_directories *directories, uint64_t time_s,

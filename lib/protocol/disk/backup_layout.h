@@ -6,13 +6,15 @@
  *     NAME.ID/TIME/DISK.N       the parts of one disk (lib/disk/store_part.h), from 0
  *     NAME.ID/TIME/manifest     "tccp-bm1" | u32 size | keys (disk_keys.h) | sealed manifest
  *     NAME.ID/keys              optional: `keys` for administrators who came after the last backup
+ *     NAME.ID/latest            in the image store: the TIME of the last backup that was uploaded
  *
  * ID and DISK are the first 16 digits of ids. In the image store, all of it is in KEY-ID/backups/.
  * A directory that has to be unguessable lies in another one, ID-SALT.
  *
  * Invariants:
  * - The manifest is written last and removed first, so a backup that has one is complete.
- * - Only `keys` is read before anything is authenticated. It leads an owner to K_VM.
+ * - Only `keys` and `latest` are read before anything is authenticated. They lead an owner to K_VM
+ *   and to a manifest.
  * - Manifests and destinations are sealed under share_ticket_key(), because the leader needs them.
  */
 #ifndef TCCP_PROTOCOL_BACKUP_LAYOUT_H
@@ -27,6 +29,7 @@
 #include "proto/vm_backup.pb-c.h"
 
 #define BACKUP_MANIFEST_FILE "manifest"
+#define BACKUP_LATEST_FILE "latest"
 #define BACKUP_IMAGE_DIRECTORY "image"
 #define BACKUP_STORE_DIRECTORY "backups"
 

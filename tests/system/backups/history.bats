@@ -7,13 +7,15 @@
 . "$TOP_SRCDIR/tests/system/backups/scheduled.bash"
 # shellcheck source=tests/system/vms/small_guest.bash
 . "$TOP_SRCDIR/tests/system/vms/small_guest.bash"
+# shellcheck source=tests/system/recovery/cluster_backup.bash
+. "$TOP_SRCDIR/tests/system/recovery/cluster_backup.bash"
 
 setup_file() {
     local name
 
     [ "$(id -u)" = 0 ] || return 0
     backups_perimeter_make 769000 1 1 && small_guest_seal idle small || return
-    for name in bob bob2 mallory; do
+    for name in bob bob2 dan mallory; do
         perimeter_step perimeter_tool user new $name --no-passphrase --out $name.key &&
             perimeter_step perimeter_ctl user add $name --role customer --public-key $name.key.pub &&
             store_server_logins "$(key_id $name)" || return
@@ -247,4 +249,34 @@ directory_at() {
     run -0 customer vm owner add far bob2.key.pub --role admin
     [[ $output == *'could not be written'* ]]
     [ $((SECONDS - began)) -lt 45 ]
+}
+
+@test "a colleague finds the newest chain in the image store after a recovery has forgotten it" {
+    local newest latest
+
+    customer vm launch small --name shared --wait
+    vm_id shared >vm-id
+    customer vm owner add shared dan.key.pub --role admin
+    by dan user enroll --wait
+    back_up shared
+    latest=$(directory_of shared)/latest
+    perimeter_ctl cluster backup saved
+    [ "$(back_up shared --full)" = full ]
+    [ "$(back_up shared)" = increment ]
+    newest=$(jq -r .backup made.json)
+
+    wipe tc1
+    perimeter_start tc1
+    is_ordered tc1 saved
+    restores tc1
+    eventually 60 tc1 -- has_stored dan 3
+    [ "$(by dan vm backup verify "$(<vm-id)" -q -o json | jq -r .backup)" = "$newest" ]
+
+    # The file is only a hint. Whatever it holds, the backup that the coordinator knows stays listed.
+    printf 20991231T000000Z >"$latest"
+    has_stored dan 1
+    head -c 4096 /dev/urandom >"$latest"
+    has_stored dan 1
+    rm "$latest"
+    has_stored dan 1
 }

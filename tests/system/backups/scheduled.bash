@@ -147,10 +147,10 @@ directory_of()
     schedule "$1" .destination | sed "s,^$(<store/url),store/objects,"
 }
 
-# holds_only_listed NAME: the server has nothing but the image and the backups that the coordinator keeps.
+# holds_only_listed NAME: the server has only the backups that the coordinator keeps.
 holds_only_listed()
 {
-    [ "$(find "$(directory_of "$1")" -mindepth 1 -maxdepth 1 ! -name image | wc -l)" = "$(schedule "$1" .backups)" ]
+    [ "$(find "$(directory_of "$1")" -mindepth 1 -maxdepth 1 -name '2*' | wc -l)" = "$(schedule "$1" .backups)" ]
 }
 
 # server_holds PART: while the file "hold" exists, the server does not accept a disk's part with this number.

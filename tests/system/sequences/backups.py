@@ -1,7 +1,7 @@
 """The scheduled backups of a sequence, the faults that they meet, and what has to hold for them at its end.
 
 Every backup that is listed as stored restores for each administrator, and shows what its VM's disks held at one moment.
-In the image store, only the owner of the directory finds those that a recovery has forgotten.
+In the image store, only the owner of the directory finds all of those that a recovery has forgotten.
 The backup that was made last is still listed, unless a recovery has forgotten it.
 """
 import os
