@@ -221,6 +221,9 @@ struct vm_guest {
 struct disk_leftover {
     uint64_t node; /* id */
     uint64_t size; /* bytes that it counts for there */
+    /* The disk's when this record was made, or 0 before LEVEL_LEFTOVER_AGES. Only a history that a
+     * rollback has forgotten can have written these files in a later one. */
+    uint64_t generation;
 };
 
 enum snapshot_status { SNAPSHOT_WANTED, SNAPSHOT_READY, SNAPSHOT_FAILED, SNAPSHOT_STATUS_COUNT };

@@ -250,6 +250,7 @@ static const struct later {
           [12 /* second_disks */] = 6),
     LATER(vm_stop_requested, [2 /* grace_ms */] = 4, [3 /* waits_for_disk */] = 9),
     LATER(vm_reboot_requested, [3 /* waits_for_disk */] = 9),
+    LATER(disk_leftover, [3 /* generation */] = 9),
     LATER(guest_record, [12 /* waits_for_disk */] = 9),
     LATER(vm_stopped,
           [820 /* refused_disk */] = 9,

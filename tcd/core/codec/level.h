@@ -83,6 +83,7 @@ enum {
     LEVEL_ENDED_SNAPSHOTS = 9,  /* nodes tell ended snapshots from those that a rollback forgot */
     LEVEL_DISK_WAITS = 9,       /* a shutdown can wait for a disk that has failed */
     LEVEL_BONDS = 9,            /* nodes report a bond of NICs that has lost a link */
+    LEVEL_LEFTOVER_AGES = 9,    /* the record of a stale copy says since when it is one */
     LEVEL_LATEST = 9,           /* that this version knows */
 };
 

@@ -1167,7 +1167,8 @@ static LAYOUT(guest_record, struct vm_guest,
 
 static LAYOUT(disk_leftover, struct disk_leftover,
     VALUE_IN(node, node, 1, UINT64_MAX),
-    VALUE_IN(size, size, 1, (DISK_SNAPSHOT_COUNT_MAX + 1) * DISK_SIZE_MAX));
+    VALUE_IN(size, size, 1, (DISK_SNAPSHOT_COUNT_MAX + 1) * DISK_SIZE_MAX),
+    VALUE(generation, generation));
 
 static LAYOUT(disk_record, struct disk,
     TEXT(storage, storage),

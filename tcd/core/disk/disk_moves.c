@@ -29,11 +29,13 @@ static void leftover_remove(struct disk *disk, const struct disk_leftover *lefto
     disk->leftovers[--disk->leftover_count] = (struct disk_leftover){0};
 }
 
-static void leftover_add(struct disk *disk, uint64_t node)
+static void leftover_add(const struct registry *registry, struct disk *disk, uint64_t node)
 {
     ASSERT(disk->leftover_count < DISK_LEFTOVER_COUNT_MAX);
-    disk->leftovers[disk->leftover_count++] =
-        (struct disk_leftover){.node = node, .size = disk_footprint(disk)};
+    disk->leftovers[disk->leftover_count++] = (struct disk_leftover){
+        .node = node,
+        .size = disk_footprint(disk),
+        .generation = registry_level(registry) >= LEVEL_LEFTOVER_AGES ? disk_generation(disk) : 0};
 }
 
 /* --- erasing --- */
@@ -152,7 +154,7 @@ void leftover_begin(struct registry *registry, struct disk *disk, uint64_t desti
     if (disk->leftover_count == DISK_LEFTOVER_COUNT_MAX) {
         leftover_remove(disk, find_out_of_reach(registry, disk));
     }
-    leftover_add(disk, destination);
+    leftover_add(registry, disk, destination);
     disk_count(registry, disk);
     disk_decide(registry, disk);
 }
@@ -164,7 +166,7 @@ void leftover_promote(struct registry *registry, struct disk *disk, uint64_t des
     ASSERT(leftover);
     disk_uncount(registry, disk);
     leftover_remove(disk, leftover);
-    leftover_add(disk, disk->node);
+    leftover_add(registry, disk, disk->node);
     disk->node = destination;
     disk_count(registry, disk);
     disk_decide(registry, disk);

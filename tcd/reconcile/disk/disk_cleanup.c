@@ -2,6 +2,7 @@
 
 #include "lib/base/arithmetic.h"
 #include "tcd/core/disk/disk_heirs.h"
+#include "tcd/core/disk/disk_moves.h"
 #include "tcd/core/vm/pending.h"
 #include "tcd/reconcile/base/record_map.h"
 
@@ -93,7 +94,12 @@ void disk_cleanup_erase(struct disk_cleanup *cleanup, const struct disk *disk,
     }
     export_jobs_collect(cleanup->exports, disk, node);
     if (is_stale) {
-        disk_commands_erase_stale(cleanup->context, disk, node, writer);
+        /* After a rollback, new starts repeat the generations of forgotten ones. So the disk's
+         * present writer may equal one that has written this copy since it was recorded. */
+        const uint64_t recorded_in = leftover_on(disk, node->id)->generation;
+
+        disk_commands_erase_stale(cleanup->context, disk, node,
+                                  recorded_in != 0 ? min_u64(writer, recorded_in) : writer);
     } else {
         disk_commands_order(cleanup->context, disk, node, job, NULL);
     }

@@ -9,9 +9,9 @@
  * - Then the state describes the drives, and nothing else is left on them. After a rollback or a
  *   recovery this no longer holds, and the next start has to find out.
  *
- * What docs/known-problems.md lists as the effects of a rollback is not counted: a copy that a
- * start has passed over is lost, and so is a snapshot that the returning state was still taking.
- * Other forgotten snapshots can be lost, or pass for later ones, only if the date has been wrong.
+ * What docs/known-problems.md lists as the effects of a rollback is not counted: a snapshot that
+ * the returning state was still taking is lost. Other forgotten snapshots can be lost, or pass for
+ * later ones, only if the date has been wrong.
  */
 #include "lib/base/message.h"
 #include "lib/protocol/disk/backup_layout.h"
@@ -264,9 +264,7 @@ void oracle_opened(unsigned disk, struct stamp stamp)
         if (versions[i].disk != disk || !versions[i].is_needed) {
             continue;
         }
-        if (history->is_rolled_back) {
-            versions[i].is_needed = version_continues(stamp.version, i);
-        } else if (stamp.version == 0) {
+        if (!history->is_rolled_back && stamp.version == 0) {
             violation("disk %u starts blank, although it has version %" PRIu64, disk, i);
         }
     }

@@ -175,3 +175,25 @@ TEST(a_listing_from_before_the_move_proves_nothing)
     move_fails();
     assert_null(world.erasure);
 }
+
+/* In a forgotten history the move may have succeeded, and AWAY may have had these same writers. */
+TEST(later_starts_on_the_disks_node_do_not_make_the_copy_obsolete)
+{
+    const uint64_t last_possible_writer = data()->leftovers[0].generation;
+    struct command restart;
+
+    assert_in_range(last_possible_writer, data()->state.writer, data()->generation - 1);
+    fixture_must(&world.core,
+                 fixture_disk_command(&world.core, COMMAND_DISK_ATTACHED, VM, HOME, DATA));
+    restart = fixture_vm_command_at(&world.core, COMMAND_RESTART_AUTHORIZED, VM, HOME);
+    restart.actor = fixture_key_id(FIXTURE_ALICE);
+    fixture_must(&world.core, restart);
+    fixture_bring_up(&world.core, VM);
+    fixture_must(&world.core, fixture_vm_command(&world.core, COMMAND_VM_STOPPED, VM));
+    assert_true(data()->state.writer > last_possible_writer);
+    /* The first listing was requested before the start, and does not count. */
+    home_lists(COPY_AREA_LIVE, data()->state.writer, "");
+    tick();
+    home_lists(COPY_AREA_LIVE, data()->state.writer, "");
+    assert_erases_up_to(last_possible_writer);
+}
