@@ -9,6 +9,7 @@
 #include "lib/transport/timer.h"
 #include "proto/command.pb-c.h"
 #include "tcd/core/disk/disk_snapshots.h"
+#include "tcd/core/state.h"
 #include "tcd/reconcile/node_messages.h"
 
 #include <stdlib.h>
@@ -115,6 +116,24 @@ TEST(a_grace_is_bounded_and_a_firewall_is_stored_as_it_is_shown)
     assert_string_equal(ask(alice, admin_vm_allow, &(Tccp__AdminRequest){.vm_allow = &allow}),
                         "none");
     assert_string_equal(fixture_vm(&world.core, 1)->guest.allow, "tcp/80,icmp");
+}
+
+TEST(a_reboot_waits_for_the_disk_only_once_all_members_know_that)
+{
+    const struct digest alice = fixture_key_id(FIXTURE_ALICE);
+    Tccp__VmReboot reboot = TCCP__VM_REBOOT__INIT;
+
+    launch_web(1, FIXTURE_ALICE, FIXTURE_BOB);
+    fixture_bring_up(&world.core, 1);
+    reboot.vm = protobuf_data(digest_view(&fixture_vm(&world.core, 1)->id));
+    reboot.waits_for_disk = true;
+    for (uint32_t level = LEVEL_DISK_WAITS - 1; level <= LEVEL_DISK_WAITS; level++) {
+        world.core.registry->level = level;
+        assert_string_equal(
+            ask(alice, admin_vm_reboot, &(Tccp__AdminRequest){.vm_reboot = &reboot}), "none");
+        assert_int_equal(fixture_vm(&world.core, 1)->guest.waits_for_disk,
+                         level == LEVEL_DISK_WAITS);
+    }
 }
 
 /* --- launch --- */

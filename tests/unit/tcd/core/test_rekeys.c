@@ -107,6 +107,7 @@ TEST(the_steps_come_only_in_their_order)
     assert_verdict(launch_by(ALICE), "wrong-state");
     assert_done(step(REKEY_BEGIN));
     assert_true(vm()->stop_requested && vm()->rekey.was_running);
+    assert_true(vm()->guest.waits_for_disk);
     assert_verdict(launch_by(ALICE), "wrong-state");
     stop_with_all_disks();
     assert_verdict(step(REKEY_HAND_OVER), "wrong-state");
