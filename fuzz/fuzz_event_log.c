@@ -11,10 +11,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void describe(struct event event, const struct event *previous)
 {
+    struct event_description description;
     struct efi_variable variable;
 
     event.digest = sha256(event.data);
-    for (const char *at = event_describe(&event, previous).text; *at; at++) {
+    description = event_describe(&event, previous);
+    for (const char *at = description.text; *at; at++) {
         ASSERT(*at >= ' ' && *at < 0x7f);
     }
     if (efi_variable_parse(event.data, &variable) == STATUS_OK) {
