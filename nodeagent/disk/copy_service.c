@@ -23,6 +23,20 @@ struct copy_job {
     Tccp__StoredCopy messages[STORED_COPY_PAGE_COUNT], *list[STORED_COPY_PAGE_COUNT];
 };
 
+/* A deletion renames a disk, and its owner may well ask for the list at that moment. */
+static enum status page_list(struct copy_job *self)
+{
+    enum { ATTEMPT_COUNT_MAX = 5 };
+    const struct disk_place *place = &self->job.task.place;
+    enum status status = STATUS_BUSY;
+
+    for (unsigned i = 0; status == STATUS_BUSY && i < ATTEMPT_COUNT_MAX; i++) {
+        status = place->storage->driver->list(place->storage, &place->disk, &self->page,
+                                              &self->job.refusal);
+    }
+    return status;
+}
+
 static enum status request_work(struct disk_job *job)
 {
     struct copy_job *self = (struct copy_job *)job;
@@ -35,7 +49,7 @@ static enum status request_work(struct disk_job *job)
                              request->restore->has_writes, &job->refusal);
     }
     if (!request->copy) {
-        return storage->driver->list(storage, &job->task.place.disk, &self->page, &job->refusal);
+        return page_list(self);
     }
     if (request->discard) {
         return storage->driver->discard_copy(storage, &self->copy, &job->refusal);

@@ -140,6 +140,17 @@ static bool copy_describe(int all, struct stored_copy *copy)
     return has_content;
 }
 
+static bool copy_is_gone(int all, const struct stored_copy *copy)
+{
+    OWN(fd) int parent = parent_open(all, copy);
+    struct stat info;
+
+    return (parent < 0 ||
+            fstatat(parent, hex_digest(&copy->disk).text, &info, AT_SYMLINK_NOFOLLOW) != 0) &&
+           errno == ENOENT;
+}
+
+/* Copies move only towards the area that is read last, so each one becomes a candidate. */
 enum status directory_copies_list(const struct storage *storage, const struct digest *after,
                                   struct copy_page *ret_page, struct refusal *ret_refusal)
 {
@@ -165,7 +176,11 @@ enum status directory_copies_list(const struct storage *storage, const struct di
         }
         *copy =
             (struct stored_copy){.disk = item->disk, .area = item->area, .number = item->number};
-        ret_page->count += copy_describe(all, copy);
+        if (copy_describe(all, copy)) {
+            ret_page->count++;
+        } else if (copy_is_gone(all, copy)) {
+            return STATUS_BUSY;
+        }
     }
     ret_page->has_more = next < candidates.count;
     return STATUS_OK;

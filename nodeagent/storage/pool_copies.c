@@ -49,7 +49,22 @@ static int image_describe(struct pool_session *session, const struct pool_image 
                                  .number = image->number,
                                  .file_size = error ? 0 : pool_session_value(session, 0),
                                  .changed_at_s = (uint32_t)pool_session_value(session, 1)};
-    return error == ENOENT ? 0 : error ?: copy_identify(session, copy);
+    return error ?: copy_identify(session, copy);
+}
+
+/* An image that cannot be opened stays in the list if its removal was interrupted. */
+static bool image_is_gone(struct pool_session *session, const struct pool_image *image)
+{
+    OWN(pool_image_list) struct pool_image_list list = {0};
+    bool is_gone = true;
+
+    if (pool_image_list_read(session, &list) == 0) {
+        for (size_t i = 0; i < list.count; i++) {
+            is_gone &= !digest_equal(&list.images[i].disk, &image->disk) ||
+                       list.images[i].area != image->area || list.images[i].number != image->number;
+        }
+    }
+    return is_gone;
 }
 
 enum status pool_copies_list(const struct storage *storage, const struct digest *after,
@@ -73,7 +88,11 @@ enum status pool_copies_list(const struct storage *storage, const struct digest 
         }
         if (memcmp(&image->disk, after, sizeof *after) > 0) {
             error = image_describe(session, image, copy);
+            if (error == ENOENT && image_is_gone(session, image)) {
+                return STATUS_BUSY;
+            }
             ret_page->count += error == 0 && copy->file_size > 0;
+            error = error == ENOENT ? 0 : error;
         }
     }
     ret_page->has_more = next < list.count;

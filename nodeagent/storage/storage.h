@@ -158,7 +158,8 @@ struct storage_driver {
 
     /* --- all copies: a copy is read or discarded only while it has the id that was listed --- */
 
-    /* Lists the copies of the next disks whose ids are greater than `after`. */
+    /* Lists the copies of the next disks whose ids are greater than `after`. STATUS_BUSY: a copy
+     * has moved meanwhile, and the page may lack it. */
     WARN_UNUSED enum status (*list)(const struct storage *storage, const struct digest *after,
                                     struct copy_page *ret_page, struct refusal *ret_refusal);
     /* Reads the first data at or after the piece's offset, from one of the files in stored_copy.h.

@@ -116,10 +116,14 @@ tls_retry() {
 @test "after a real boot, the node's record shows only its one customer, who gets a dedicated VM there" {
     [ "$(tccpctl node list -o json | jq -r '.[] | select(.name == "n1") | .dedication')" = needs-reboot ]
     tccpctl quota set carol --dedicated 1
-    closed_launch alone --dedicated --ephemeral
+    closed_launch alone --dedicated
     carol vm proof get alone -o json | jq -e .dedicated
     vm_stop alone
+}
+
+@test "right after a deletion, the list of images says which one a rescue needs" {
     carol vm delete alone --yes
+    carol image list -o json | jq -e 'any(.[]; .needed_to_rescue | index("alone"))'
 }
 
 @test "a VM with a NIC and a vTPM runs there, and its proof says that it has the host profile" {

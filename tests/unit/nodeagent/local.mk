@@ -73,6 +73,7 @@ TESTS += $(UNIT_VMS)
 tests_unit_nodeagent_test_config_LDADD = $(LINK_REGISTRANT) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_kept_order_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_storage_test_label_file_LDADD = $(LINK_VMS) $(LINK_TEST)
+tests_unit_nodeagent_storage_test_disk_disposal_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=disk_record_read
 tests_unit_nodeagent_storage_test_disk_disposal_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_vm_test_disk_stream_LDADD = $(LINK_VMS) $(LINK_TEST)
 tests_unit_nodeagent_disk_test_disk_jobs_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=time_boot_ms

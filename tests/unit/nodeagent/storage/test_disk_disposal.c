@@ -7,6 +7,7 @@
 #include "lib/protocol/disk/disk_keys.h"
 #include "nodeagent/image/image_fetch.h"
 #include "nodeagent/storage/directory_driver.h"
+#include "nodeagent/storage/disk_directory.h"
 #include "nodeagent/storage/disk_disposal.h"
 #include "nodeagent/storage/kept_directory.h"
 
@@ -103,6 +104,35 @@ static enum status list_unprivileged(struct copy_page *ret_page)
 
     (void)setfsuid((uid_t)former);
     return status;
+}
+
+/* The linker sends the listing's reads of records here, so that a test can act between two disks.
+ */
+static const char *command_before_next_read;
+typeof(disk_record_read) real_record_read __asm__("__real_disk_record_read");
+typeof(disk_record_read) wrapped_record_read __asm__("__wrap_disk_record_read");
+
+enum status wrapped_record_read(int files, enum disk_record record, struct bytes *ret_content,
+                                struct refusal *ret_refusal)
+{
+    const char *command = TAKE(command_before_next_read);
+
+    assert_true(!command || holds(command));
+    return real_record_read(files, record, ret_content, ret_refusal);
+}
+
+TEST(a_disk_that_is_deleted_during_a_listing_is_not_silently_missing)
+{
+    static struct copy_page page;
+    const struct digest none = {{0}};
+
+    /* This other disk is listed first. */
+    assert_true(holds("cp -a $id $(printf %064d 1)"));
+    command_before_next_read = "mkdir deleted && mv $id deleted";
+    assert_status(storage.driver->list(&storage, &none, &page, &refusal), STATUS_BUSY);
+    assert_ok(storage.driver->list(&storage, &none, &page, &refusal));
+    assert_int_equal(page.count, 2);
+    assert_int_equal(page.copies[1].area, COPY_AREA_DELETED);
 }
 
 TEST(a_directory_that_cannot_be_read_is_not_listed_as_empty)
