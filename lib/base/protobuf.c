@@ -18,26 +18,20 @@ enum status protobuf_pack(const ProtobufCMessage *message, size_t size_max, stru
     return STATUS_OK;
 }
 
-ProtobufCMessage *protobuf_unpack(const ProtobufCMessageDescriptor *descriptor, struct view bytes,
-                                  size_t size_max)
-{
-    if (bytes.size > size_max) {
-        return NULL;
-    }
-    return protobuf_c_message_unpack(descriptor, NULL, bytes.size, bytes.data);
-}
-
 static const void *member_at(const ProtobufCMessage *message, unsigned offset)
 {
     return (const char *)message + offset;
 }
 
-static bool is_known(const ProtobufCMessage *message)
+/* protobuf-c accepts the field number 0 in an overlong tag, but cannot read it once repacked. */
+static bool is_valid(const ProtobufCMessage *message, bool must_be_known)
 {
     const ProtobufCMessageDescriptor *descriptor = message->descriptor;
 
-    if (message->n_unknown_fields) {
-        return false;
+    for (unsigned i = 0; i < message->n_unknown_fields; i++) {
+        if (must_be_known || message->unknown_fields[i].tag == 0) {
+            return false;
+        }
     }
     for (unsigned i = 0; i < descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &descriptor->fields[i];
@@ -51,7 +45,7 @@ static bool is_known(const ProtobufCMessage *message)
             const ProtobufCMessage *const *parts = *(const ProtobufCMessage *const *const *)value;
 
             for (size_t part = 0; part < count; part++) {
-                if (!is_known(parts[part])) {
+                if (!is_valid(parts[part], must_be_known)) {
                     return false;
                 }
             }
@@ -59,12 +53,25 @@ static bool is_known(const ProtobufCMessage *message)
                    *(const uint32_t *)member_at(message, field->quantifier_offset) == field->id) {
             const ProtobufCMessage *part = *(const ProtobufCMessage *const *)value;
 
-            if (part && !is_known(part)) {
+            if (part && !is_valid(part, must_be_known)) {
                 return false;
             }
         }
     }
     return true;
+}
+
+ProtobufCMessage *protobuf_unpack(const ProtobufCMessageDescriptor *descriptor, struct view bytes,
+                                  size_t size_max)
+{
+    ProtobufCMessage *message =
+        bytes.size <= size_max ? protobuf_c_message_unpack(descriptor, NULL, bytes.size, bytes.data)
+                               : NULL;
+
+    if (message && !is_valid(message, false)) {
+        protobuf_c_message_free_unpacked(TAKE(message), NULL);
+    }
+    return message;
 }
 
 ProtobufCMessage *protobuf_unpack_strict(const ProtobufCMessageDescriptor *descriptor,
@@ -76,7 +83,7 @@ ProtobufCMessage *protobuf_unpack_strict(const ProtobufCMessageDescriptor *descr
     if (!message) {
         return NULL;
     }
-    if (!is_known(message) || protobuf_pack(message, size_max, &again) != STATUS_OK ||
+    if (!is_valid(message, true) || protobuf_pack(message, size_max, &again) != STATUS_OK ||
         !view_equal(bytes_view(&again), bytes)) {
         protobuf_c_message_free_unpacked(message, NULL);
         return NULL;
