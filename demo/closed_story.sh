@@ -284,7 +284,7 @@ story_next_steps()
 The closed hosts keep running. Join their cloud as a customer:
     . $(shown "$perimeter/customer")
     tccpctl join $TCCP_ADDR $TCCP_PERIMETER
-That waits until the operator admits your key. Be the operator in a second terminal:
+That waits until the operator admits your key. In this demo, do that in a second terminal:
     $(shown "$perimeter/operator") tccpctl user add you --role customer \\
         --public-key ~/.config/tccp/$(story_context)-*.key.pub
 Then, in the first terminal:

@@ -370,7 +370,7 @@ static struct loss delete_loss(const Tccp__VmStatus *vm)
     const size_t room = sizeof loss.text - strlen(loss.text);
 
     if (!vm) {
-        (void)snprintf(end, room, ", and all that it wrote is lost");
+        (void)snprintf(end, room, ", and its disk is deleted with all that it wrote");
     } else if (vm->disk_lasts) {
         (void)snprintf(end, room, ", and its disk of %s is deleted with all that it ever wrote%s%s",
                        size_show(vm->disk_size).text,

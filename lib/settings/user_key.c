@@ -47,7 +47,8 @@ enum exit_code passphrase_ask(const struct client_context *client, const char *p
     size_t size = 0;
 
     if (terminal < 0 || tcgetattr(terminal, &usual) != 0) {
-        return client_fail(client, EXIT_USAGE, "give --passphrase-file",
+        return client_fail(client, EXIT_USAGE,
+                           "give --passphrase-file; a new key can also have --no-passphrase",
                            "a passphrase is needed, and there is no terminal to ask \"%.*s\"",
                            (int)(strlen(prompt) - strlen(": ")), prompt);
     }

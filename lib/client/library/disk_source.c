@@ -208,15 +208,15 @@ static enum exit_code checksum_look_up(const struct client_context *client,
     silent.failure = &failure;
     if (list_load(&silent, source, &saved) != EXIT_DONE) {
         return client_fail(client, EXIT_NOT_READY,
-                           "check your connection and the mirror in `tccpctl config`, or launch "
-                           "a disk file",
+                           "check your connection, set a reachable `image-mirror` in your context, "
+                           "or launch a disk file",
                            "%s", failure.text);
     }
     if (plain_text_decode(bytes_view(&saved), &list, &error) != STATUS_OK ||
         checksum_find(bytes_view(&list), image->file, &source->checksum) != STATUS_OK) {
-        return client_fail(client, EXIT_FAILED, "check the mirror in `tccpctl config`",
-                           "%s/%s has no valid checksum for %s", image->directory, image->list,
-                           image->file);
+        return client_fail(
+            client, EXIT_FAILED, "try again later, or set another `image-mirror` in your context",
+            "%s/%s has no valid checksum for %s", image->directory, image->list, image->file);
     }
     return EXIT_DONE;
 }

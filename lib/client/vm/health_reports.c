@@ -63,7 +63,7 @@ static enum exit_code reports_accept(const struct client_context *client,
 {
     if (reports->reports[0].development) {
         client_warn(client, "development-perimeter",
-                    "this is a DEVELOPMENT perimeter: its PCRs protect nothing");
+                    "this is a DEVELOPMENT perimeter, which is for tests and protects nothing");
     }
     return EXIT_DONE;
 }

@@ -40,7 +40,8 @@ static void warn(const struct client_context *client, const struct launch_record
     }
     if (verdict->report.development) {
         client_warn(client, "development-perimeter",
-                    "%s runs in a DEVELOPMENT perimeter: its PCRs protect nothing", record->name);
+                    "%s runs in a DEVELOPMENT perimeter, which is for tests and protects nothing",
+                    record->name);
     }
     warn_of_rollback(client, record->name, &verdict->report);
     if (verdict->report.closed_hosts) {

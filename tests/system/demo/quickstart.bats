@@ -74,7 +74,7 @@ status_is() {
     grep -q "refused: the TPM's endorsement key is not in the manifest" "$details"
     grep -q "^ok Node n2 was refused" <<<"$output"
     grep -q "refused: a PCR has a value that the policy does not allow (PCR 7" "$details"
-    grep -q "its PCRs protect nothing" "$details"
+    grep -q "DEVELOPMENT perimeter" "$details"
     if [ "$(id -u)" = 0 ]; then
         grep -A 1 "^ok The VM booted on n1. Its web server at http://" <<<"$output" | grep -q "Hello from demo"
         grep -q "status page is at http://127.0.0.1:7450/" <<<"$output"
@@ -376,7 +376,7 @@ boot_id_is_not() {
     run -0 "$TOP_SRCDIR/quickstart" --verbose
     grep -q '^The new demo replaces' <<<"$output"
     grep -A 2 "^ok Node n2 was refused" <<<"$output" | grep -q "(PCR 7"
-    grep -q "its PCRs protect nothing" <<<"$output"
+    grep -q "DEVELOPMENT perimeter" <<<"$output"
     "$TOP_SRCDIR/quickstart" stop
 }
 
