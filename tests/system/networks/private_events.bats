@@ -55,7 +55,10 @@ restart() {
     ssh-keygen -q -t ed25519 -N '' -f dave.ssh
     id=$(customer_json .vm vm get db)
     cp db.address "$id.address"
+    # A colleague's commands leave the share to the launching customer's service.
+    service_start
     user=dave restart "$id" --ssh-key dave.ssh.pub
+    service_stop
     connected web db
 }
 
