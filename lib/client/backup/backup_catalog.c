@@ -278,9 +278,14 @@ static enum exit_code latest_chain_scan(struct backup_catalog *catalog, size_t p
     for (unsigned i = 0; i < BACKUP_FULL_EVERY_MAX; i++) {
         OWN(message) Tccp__VmBackupManifest *manifest = NULL;
         struct refusal refusal;
+        enum status status;
 
-        if (time_s == 0 || entry_find(catalog, time_s) || is_in_transit(catalog, time_s) ||
-            backup_catalog_read(catalog, time_s, &manifest, &refusal) != STATUS_OK) {
+        if (time_s == 0 || entry_find(catalog, time_s) || is_in_transit(catalog, time_s)) {
+            break;
+        }
+        status = backup_catalog_read(catalog, time_s, &manifest, &refusal);
+        if (status != STATUS_OK) {
+            backup_directories_warn_if_unread(&catalog->directories, place, status, &refusal);
             break;
         }
         CLIENT_TRY(entry_add(catalog, (struct backup_entry){time_s, .place = place}));

@@ -111,16 +111,29 @@ enum exit_code backup_directories_latest(struct backup_directories *directories,
     struct bytes buffer = {(uint8_t *)name.text, sizeof name.text - 1};
     struct refusal refusal;
     struct view content;
+    enum status status;
 
     CLIENT_TRY(enter(directories, index, true));
-    /* Nodes of 0.4 do not write the file, and S3 answers with a refusal if one is missing. */
-    if (backup_location_read(&directories->location,
-                             backup_directories_path(directories, BACKUP_LATEST_FILE, "").text,
-                             &buffer, &content, &refusal) != STATUS_OK ||
-        !backup_name_parse(name.text, ret_time_s)) {
+    status = backup_location_read(&directories->location,
+                                  backup_directories_path(directories, BACKUP_LATEST_FILE, "").text,
+                                  &buffer, &content, &refusal);
+    backup_directories_warn_if_unread(directories, index, status, &refusal);
+    if (status != STATUS_OK || !backup_name_parse(name.text, ret_time_s)) {
         *ret_time_s = 0;
     }
     return EXIT_DONE;
+}
+
+/* S3 also refuses a file that is missing, as all are in an earlier directory that has expired. */
+void backup_directories_warn_if_unread(const struct backup_directories *directories, size_t index,
+                                       enum status status, const struct refusal *refusal)
+{
+    if (status == STATUS_REFUSED && index == 0) {
+        client_alert(directories->query->client, "backups-not-listed",
+                     "the image store does not show whether there is a later backup (%s), so only "
+                     "the coordinator's record counts",
+                     refusal->detail);
+    }
 }
 
 struct backup_sizes {

@@ -69,6 +69,9 @@ enum exit_code backup_directories_list(struct backup_directories *directories, s
 /* Enters a directory, and reads which backup was last uploaded to it, or 0 if it does not say. */
 enum exit_code backup_directories_latest(struct backup_directories *directories, size_t index,
                                          uint64_t *ret_time_s);
+/* Warns if the store has failed a read in the present directory, which may hide a later backup. */
+void backup_directories_warn_if_unread(const struct backup_directories *directories, size_t index,
+                                       enum status status, const struct refusal *refusal);
 /* Whether the directory that was entered has the manifest and all parts of a backup, by their
  * sizes. A destination that refuses the listing counts as having them. */
 bool backup_directories_hold(struct backup_directories *directories, uint64_t time_s,

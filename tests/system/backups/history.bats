@@ -252,7 +252,7 @@ directory_at() {
 }
 
 @test "a colleague finds the newest chain in the image store after a recovery has forgotten it" {
-    local newest latest
+    local newest latest file
 
     customer vm launch small --name shared --wait
     vm_id shared >vm-id
@@ -271,6 +271,13 @@ directory_at() {
     restores tc1
     eventually 60 tc1 -- has_stored dan 3
     [ "$(by dan vm backup verify "$(<vm-id)" -q -o json | jq -r .backup)" = "$newest" ]
+
+    for file in latest "$newest/manifest"; do
+        store_server_restart "if (\$uri ~ /$file\$) { return 403; }"
+        run -0 by dan vm backup verify "$(<vm-id)" -q
+        [[ $output == *'whether there is a later backup'* ]]
+    done
+    store_server_restart ''
 
     # The file is only a hint. Whatever it holds, the backup that the coordinator knows stays listed.
     printf 20991231T000000Z >"$latest"
