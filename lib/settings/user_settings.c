@@ -102,7 +102,8 @@ enum exit_code user_context_read(const struct client_context *client, const char
         return EXIT_DONE;
     }
     if (!file_exists(path)) {
-        return client_fail(client, EXIT_NOT_FOUND, "`tccpctl join` creates it",
+        return client_fail(client, EXIT_NOT_FOUND,
+                           "check the name, or create it with `tccpctl join` in that context",
                            "there is no context %s: %s does not exist", name, path);
     }
     if (config_file_read(path, config_keys, ARRAY_SIZE(config_keys), ret_file, error) !=

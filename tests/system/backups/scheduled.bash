@@ -147,10 +147,13 @@ directory_of()
     schedule "$1" .destination | sed "s,^$(<store/url),store/objects,"
 }
 
-# holds_only_listed NAME: the server has only the backups that the coordinator keeps.
+# holds_only_listed NAME: the server has only the image, `latest`, and the backups that the coordinator keeps.
 holds_only_listed()
 {
-    [ "$(find "$(directory_of "$1")" -mindepth 1 -maxdepth 1 -name '2*' | wc -l)" = "$(schedule "$1" .backups)" ]
+    local count
+
+    count=$(find "$(directory_of "$1")" -mindepth 1 -maxdepth 1 ! -name image ! -name latest | wc -l)
+    [ "$count" = "$(schedule "$1" .backups)" ]
 }
 
 # server_holds PART: while the file "hold" exists, the server does not accept a disk's part with this number.

@@ -105,7 +105,7 @@ outlasts_grace() {
 #!/bin/sh
 # tccp.quiet
 : >/run/idle
-sleep 1 # Init gives no sign when it has seen that file, and has stopped writing.
+sleep 1 # Init says only on the console that it has stopped writing, which this script cannot read.
 sync
 echo "late: ready with $(ls /data | grep -c ^last) files"
 until [ -e /run/button ]; do read -r -t 0.2 _ <>/run/never; done
