@@ -47,9 +47,11 @@ chain_is_restored() {
     process_end n1
     process_end tc1
     perimeter_start tc1
+    # If the node registered before the level rose, its new capabilities would reach the state seconds later, and the
+    # next backup could still continue the old chain.
+    eventually 60 tc1 -- level_is_final
     perimeter_vm_uid=775500 perimeter_launcher n1
     perimeter_start n1
-    eventually 60 tc1 -- level_is_final
     eventually 60 n1 tc1 -- perimeter_node_serves n1
     chain_is_restored customer 2
 }
