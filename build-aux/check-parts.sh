@@ -92,6 +92,14 @@ prepare()
     return "${prepared[$1]}"
 }
 
+# prepare_software NAME VARIABLE: runs build-aux/install-NAME. The tests get the path that it prints in VARIABLE,
+# because sudo replaces PATH.
+prepare_software()
+{
+    prepare "$1" "$top/build-aux/install-$1" "$build/$1" || return
+    test_settings+=("$2=$(tail -n 1 "$logs/$1.log")")
+}
+
 # prepare_plain PROGRAM...
 prepare_plain()
 {
@@ -107,21 +115,10 @@ prepare_plain()
             esac
         done
     fi
-    if [[ $* == *image_store_s3* ]]; then
-        if prepare seaweedfs "$top/build-aux/install-seaweedfs" "$build/seaweedfs"; then
-            # The test is given the full path, because sudo replaces PATH.
-            test_settings+=("TCCP_WEED=$(tail -n 1 "$logs/seaweedfs.log")")
-        else
-            left_out+=(image_store_s3)
-        fi
-    fi
-    if [[ $* == *ec2_tofu* ]]; then
-        if prepare opentofu "$top/build-aux/install-opentofu" "$build/opentofu"; then
-            test_settings+=("TCCP_TOFU=$(tail -n 1 "$logs/opentofu.log")")
-        else
-            left_out+=(ec2_tofu)
-        fi
-    fi
+    [[ $* != *image_store_s3* ]] || prepare_software seaweedfs TCCP_WEED || left_out+=(image_store_s3)
+    [[ $* != *ec2_@(tofu|images)* ]] || prepare_software opentofu TCCP_TOFU || left_out+=(ec2_tofu)
+    # Without these services, only two cases of the program are skipped.
+    [[ $* != */tokens.bats* ]] || prepare_software token-services TCCP_TOKEN_SERVICES
     mapfile -t programs < <(list test-programs)
     prepare build-tests build_tests "$build" "${programs[@]}"
 }

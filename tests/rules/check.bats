@@ -19,7 +19,8 @@ project_make() {
 
     mkdir -p bin build-aux tests/{durations,support,unit,system}
     cp "$TOP_SRCDIR/check" .
-    cp "$TOP_SRCDIR"/build-aux/{build.sh,check-*,run-test,watch-test,count-results,show-failed,install-seaweedfs} build-aux
+    cp "$TOP_SRCDIR"/build-aux/{build.sh,check-*,run-test,watch-test,count-results,show-failed} build-aux
+    cp "$TOP_SRCDIR"/build-aux/install-{from-conda,seaweedfs} build-aux
     cp "$TOP_SRCDIR/tests/support/releases" tests/support
     for name in build-aux/{install-packages,build-release,lint}; do
         program "$name" </dev/null

@@ -17,7 +17,7 @@ load_support() {
     perimeter_accelerator=tcg
     perimeter_networks='"lan=br0"'
     demo=$TOP_BUILDDIR/guest/demo
-    PATH=$PATH:/usr/sbin
+    PATH=$PATH:/usr/sbin${TCCP_TOKEN_SERVICES:+:$TCCP_TOKEN_SERVICES/bin}
 }
 
 setup_file() {
