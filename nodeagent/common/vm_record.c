@@ -113,6 +113,14 @@ bool record_guest_runs(const struct vm_record *record)
             record->applying_generation == record->granted_generation);
 }
 
+bool record_awaits_grant(const struct vm_record *record, uint64_t generation)
+{
+    const bool can_run = record->state == RECORD_PREPARED || record->state == RECORD_GRANTING ||
+                         record->state == RECORD_RUNNING;
+
+    return can_run && record->granted_generation < generation;
+}
+
 bool record_end(struct vm_record *record, enum record_outcome outcome, const char *format, ...)
 {
     if (!record_move(record, RECORD_END)) {

@@ -97,6 +97,9 @@ bool record_move(struct vm_record *record, enum record_step step);
 /* True in RECORD_RUNNING, and while a running guest's grant is applied again. The coordinator
  * repeats that grant on each new connection, and the guest runs on meanwhile. */
 bool record_guest_runs(const struct vm_record *record);
+/* True if the guest is here and can run, but this agent has not yet let it run under a grant of
+ * this generation. */
+bool record_awaits_grant(const struct vm_record *record, uint64_t generation);
 /* RECORD_END with an outcome. The first one counts. */
 PRINTF_LIKE(3, 4)
 bool record_end(struct vm_record *record, enum record_outcome outcome, const char *format, ...);

@@ -5,7 +5,8 @@
  *
  * Invariants:
  * - An order for the current registration gets a signed answer, if only one that says why nothing
- *   could be measured. An order that finds no room is dropped, and the coordinator repeats it.
+ *   could be measured. An order that finds no room, or that has overtaken the grant of its
+ *   generation, is dropped, and the coordinator repeats it.
  * - A VM has at most one check under way. It answers all orders that came before it began.
  * - A checker only reads the VM's state. No failure in here ends a VM.
  */

@@ -156,6 +156,7 @@ static void agent_begin(struct health_world *health)
 
     health->record = record_new(&world->vm_id, 1, NODE_REGISTRATION);
     health->record.state = RECORD_RUNNING;
+    health->record.applying_generation = health->record.granted_generation = 1;
     health->qemu = (struct qemu_session){world->vm.vm, true};
     health->vm = (struct checked_vm){&health->record, &health->qemu, &startup};
     (void)snprintf(order.image_location, sizeof order.image_location, "%s", world->files.folder);

@@ -78,10 +78,11 @@ TEST(an_order_that_cannot_be_served_is_answered_with_why)
     assert_string_equal(health_world_await(health, &order, PROPERTY_STARTUP)->findings.text,
                         "not-running");
     health_world_run(health, &in_bios);
-    order.generation = 2;
+    health->record.generation = 2;
     health_world_send(health, &order);
     assert_string_equal(health_world_await(health, &order, PROPERTY_STARTUP)->findings.text,
                         "not-running");
+    health->record.generation = 1;
     order = health_world_order(health, PROPERTY_STARTUP);
     order.registration++;
     health_world_send(health, &order);
@@ -109,7 +110,6 @@ TEST(a_running_guest_is_checked_while_its_grant_is_repeated)
     struct vm_record *record = &health->record;
 
     (void)run_with_monitor(health);
-    record->applying_generation = record->granted_generation = 1;
     assert_true(record_move(record, RECORD_GRANTED));
     assert_finds(health, PROPERTY_STARTUP, "");
     assert_finds(health, PROPERTY_RUNTIME, "no-profile");
@@ -121,6 +121,51 @@ TEST(a_running_guest_is_checked_while_its_grant_is_repeated)
     assert_true(record_move(record, RECORD_PAUSED));
     assert_true(record_move(record, RECORD_GRANTED));
     assert_finds(health, PROPERTY_STARTUP, "not-running");
+}
+
+/* A node that registers again gets a new generation for its guests, which run on meanwhile. */
+TEST(an_order_that_has_overtaken_its_grant_gets_no_verdict_until_it_is_repeated)
+{
+    struct health_world *health = *state;
+    struct vm_record *record = &health->record;
+    struct health_order order = health_world_order(health, PROPERTY_STARTUP);
+
+    health_world_run(health, &in_bios);
+    order.generation = 2;
+    health_world_send(health, &order);
+    record->state = RECORD_PREPARED;
+    health_world_send(health, &order);
+    assert_true(record_move(record, RECORD_GRANTED));
+    record->generation = record->applying_generation = 2;
+    health_world_send(health, &order);
+    assert_int_equal(health->answer_count, 0);
+
+    assert_true(record_move(record, RECORD_RESUMED));
+    record->granted_generation = 2;
+    health_world_send(health, &order);
+    assert_string_equal(health_world_await(health, &order, PROPERTY_STARTUP)->findings.text, "");
+}
+
+TEST(a_check_during_which_its_grant_arrives_gives_no_verdict)
+{
+    struct health_world *health = *state;
+    struct vm_record *record = &health->record;
+    struct health_order order = health_world_order(health, PROPERTY_RUNTIME);
+    const struct health_order older = health_world_order(health, PROPERTY_RUNTIME);
+    unsigned answer_count;
+
+    (void)run_with_monitor(health);
+    answer_count = health->answer_count;
+    order.generation = record->generation = 2;
+    health_world_send(health, &order);
+    /* This one waits for the next check, so its answer shows that the first check has ended. */
+    record->generation = older.generation;
+    health_world_send(health, &older);
+    assert_true(record_move(record, RECORD_GRANTED));
+    record->generation = record->applying_generation = 2;
+    assert_string_equal(health_world_await(health, &older, PROPERTY_RUNTIME)->findings.text,
+                        "not-running");
+    assert_int_equal(health->answer_count, answer_count + 1);
 }
 
 TEST(orders_share_a_look_and_one_that_comes_again_gets_none)
