@@ -169,6 +169,13 @@ level_is_final()
     [ -n "$known" ] && [ "$(perimeter_json '.level // 1' status)" = "$known" ]
 }
 
+# Makes the members that have been started a cluster that nodes can join. A node that registered while the level was
+# still rising would lack its newer capabilities for seconds, although it already serves.
+cluster_bootstrap()
+{
+    perimeter_bootstrap && perimeter_enroll && eventually 30 tc1 -- level_is_final
+}
+
 # Is it what is expected? 2: nobody said what it is.
 shown_is()
 {
@@ -239,7 +246,7 @@ cluster_with_launchers()
     for name in $(perimeter_names member); do
         perimeter_start "$name"
     done
-    perimeter_bootstrap && perimeter_enroll || return 1
+    cluster_bootstrap || return 1
     perimeter_start n1
     perimeter_start n2
     eventually 20 tc1 tc2 tc3 -- cluster_is_whole &&

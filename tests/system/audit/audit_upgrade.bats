@@ -14,7 +14,6 @@ setup_file() {
     [ "$status" = 0 ]
     local programs=$TOP_BUILDDIR/releases/$release/build
     cluster_with_launchers 820000
-    eventually 30 tc1 -- level_is_final
     cd "$perimeter" || return 1
     customer_add carol
     as carol -q vm launch image-carol --name ancient --wait

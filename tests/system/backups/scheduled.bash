@@ -25,7 +25,7 @@ backups_perimeter_make()
         store_server_config >>"$name/tcd.conf"
         perimeter_start "$name"
     done
-    perimeter_bootstrap && perimeter_enroll || return
+    cluster_bootstrap || return
     for name in $(perimeter_names node); do
         printf 'image-ca = "%s/store/certificate.pem"\nimage-patience-s = %d\n' "$perimeter" "$node_patience_s" \
             >>"$name/nodeagent.conf"

@@ -19,8 +19,7 @@ cloud_make() {
     perimeter_make 1 1
     perimeter_vm_uid=864000 perimeter_launcher n1
     perimeter_start tc1
-    perimeter_bootstrap
-    perimeter_enroll
+    cluster_bootstrap
 }
 
 node_start() {

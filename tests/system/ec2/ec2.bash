@@ -20,8 +20,7 @@ ec2_cloud_begin() {
     perimeter_make 1 2
     cd "$perimeter" || return 1
     perimeter_start tc1
-    perimeter_bootstrap
-    perimeter_enroll
+    cluster_bootstrap
     ip link add br0 up type bridge forward_delay 0
     ip address add 10.9.0.1/24 dev br0
     perimeter_step perimeter_ctl network add lan --range 10.9.0.10-10.9.0.60/24 --gateway 10.9.0.1

@@ -33,9 +33,7 @@ setup_file() {
     for name in tc1 tc2 tc3; do
         perimeter_start $name
     done
-    perimeter_bootstrap
-    perimeter_enroll
-    eventually 30 tc1 -- level_is_final
+    cluster_bootstrap
     ln -s "$old/nodeagent/nodeagent" agent
     for name in n1 n2; do
         perimeter_vm_uid=$((870000 + 1000 * ${name#n})) perimeter_launcher $name

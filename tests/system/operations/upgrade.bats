@@ -46,9 +46,7 @@ setup_file() {
     for name in tc1 tc2 tc3; do
         perimeter_start "$name"
     done
-    perimeter_bootstrap
-    perimeter_enroll
-    eventually 30 tc1 -- level_is_final
+    cluster_bootstrap
     perimeter_start n1
     # The agent of the last release under the launcher of today.
     programs=$today perimeter_start n2

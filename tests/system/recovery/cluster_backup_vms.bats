@@ -22,7 +22,6 @@ setup_file() {
     [ "$status" = 0 ]
     programs=$release/build
     cluster_with_launchers 835000
-    eventually 30 tc1 -- level_is_final
     customer_make
     customer vm launch "$perimeter/image" --name web --node n1 --may-migrate --wait --timeout 180s
 }

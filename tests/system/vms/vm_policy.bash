@@ -13,9 +13,7 @@ policy_perimeter_make()
     perimeter_make 1 2
     cd "${perimeter:?}" || return
     perimeter_start tc1
-    perimeter_bootstrap
-    perimeter_enroll
-    eventually 30 tc1 -- level_is_final
+    cluster_bootstrap
     ip link add br0 up type bridge
     ip link add br1 up type bridge
     perimeter_step perimeter_ctl network add lan --range 10.9.0.10-10.9.0.20/24
