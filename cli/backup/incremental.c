@@ -17,6 +17,7 @@
 
 #include <libgen.h>
 #include <stdlib.h>
+#include <sys/utsname.h>
 
 static struct value *entry_value(const Tccp__VmBackupEntry *entry)
 {
@@ -338,12 +339,15 @@ static const struct column chain_columns[] = {
     {NULL, NULL, 0},
 };
 
-/* `directory` may be NULL. */
+/* `directory` may be NULL. Machines can share it over NFS, where a lock on a directory holds on one
+ * machine only, so each machine has its own name in it. */
 static struct phrase scratch_in(const char *directory)
 {
     const char *usual = getenv("TMPDIR") ?: "/var/tmp";
+    struct utsname machine = {};
 
-    return phrase_of("%s/tccpctl-verify", directory ?: usual);
+    (void)uname(&machine);
+    return phrase_of("%s/tccpctl-verify-%s", directory ?: usual, machine.nodename);
 }
 
 static enum exit_code verify_run(struct cli *cli)

@@ -20,6 +20,9 @@
 #include <unistd.h>
 
 enum { FOLDER_MODE = 0755, WORK_MODE = 0700 };
+/* The sticky bit, which has no other effect on a private directory, says that its maker has locked
+ * it. */
+enum { LOCKED_MARK = S_ISVTX };
 
 enum exit_code image_fail_cancelled(const struct client_context *client)
 {
@@ -64,6 +67,26 @@ static int directory_lock(const char *path)
     return fd;
 }
 
+/* Work goes on in a directory that cannot be locked or marked, but no other command deletes it. */
+static int directory_claim(const char *path)
+{
+    const int fd = directory_lock(path);
+    struct stat info;
+
+    if (fd >= 0 && fstat(fd, &info) == 0) {
+        (void)fchmod(fd, (info.st_mode & ALLPERMS) | LOCKED_MARK);
+    }
+    return fd;
+}
+
+static bool is_own_marked_directory(const char *path)
+{
+    struct stat info;
+
+    return lstat(path, &info) == 0 && S_ISDIR(info.st_mode) && info.st_uid == geteuid() &&
+           (info.st_mode & (ACCESSPERMS | LOCKED_MARK)) == (WORK_MODE | LOCKED_MARK);
+}
+
 /* Whether `entry` is NAME.PID.new. */
 static bool is_work_on(const char *entry, const char *name)
 {
@@ -86,14 +109,13 @@ static void leftovers_discard(const struct client_context *client, const char *p
     for (const struct dirent *entry; directory && (entry = readdir(directory));) {
         char path[IMAGE_PATH_SIZE];
         OWN(fd) int fd = -1;
-        struct stat info;
 
         if (is_work_on(entry->d_name, name) &&
-            snprintf(path, sizeof path, "%s/%s", parent, entry->d_name) < (int)sizeof path) {
+            snprintf(path, sizeof path, "%s/%s", parent, entry->d_name) < (int)sizeof path &&
+            is_own_marked_directory(path)) {
             fd = directory_lock(path);
         }
-        if (fd >= 0 && fstat(fd, &info) == 0 && info.st_uid == geteuid() &&
-            (info.st_mode & ACCESSPERMS) == WORK_MODE) {
+        if (fd >= 0) {
             client_note(client, "deleting %s, which a killed command has left behind", path);
             image_work_discard(path);
         }
@@ -142,7 +164,7 @@ static enum exit_code folder_begin(const struct client_context *client, const ch
         work->folder[0] = '\0';
         return exit_code;
     }
-    work->lock_fd = directory_lock(work->folder);
+    work->lock_fd = directory_claim(work->folder);
     return EXIT_DONE;
 }
 

@@ -57,7 +57,10 @@ directory_at() {
     customer vm backup schedule db --to "${bucket[@]}"
     [ "$(back_up db)" = full ]
     jq -r .backup made.json >second
-    customer vm backup verify db "$(<first)"
+    mkdir scratch
+    mkdir -m 1700 scratch/tccpctl-verify-{"$(uname -n)",another-machine}.7.new
+    customer vm backup verify db "$(<first)" --scratch scratch
+    [ "$(ls scratch)" = tccpctl-verify-another-machine.7.new ]
 
     customer vm owner add db bob.key.pub --role admin
     eventually 60 n1 tc1 -- has_stored carol 3

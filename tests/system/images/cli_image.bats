@@ -189,11 +189,13 @@ seal() {
 
 @test "the next command removes the directory of a killed one, but not of one that runs" {
     mkdir tools image.mine.new image.7.new
+    # A running client of 0.4 has such a directory, and no lock on it.
+    mkdir -m 700 image.8.new
     # This qemu-img keeps the first command busy until the test kills both.
     printf '#!/bin/sh\necho $$ >"%s/runs"\nexec sleep 60\n' "$folder" >tools/qemu-img
     chmod +x tools/qemu-img
-    chmod 700 image.mine.new
-    chmod 755 image.7.new
+    chmod 1700 image.mine.new
+    chmod 1755 image.7.new
     PATH=$folder/tools:$PATH "$tccpctl" image seal raw --out image --vcpu 1 --memory 64M 2>errors 3>&- &
     pid=$!
     timeout 60 sh -c 'until [ -s runs ]; do sleep 0.05; done'
@@ -207,7 +209,8 @@ seal() {
     [ "$code" = 137 ]
     seal
     expect 0
-    [ "$(echo image.*)" = 'image.7.new image.mine.new' ]
+    [ "$(echo image.*)" = 'image.7.new image.8.new image.mine.new' ]
+    [ ! -k image ]
 }
 
 @test "what is there already is not written over" {
