@@ -94,8 +94,9 @@ static bool runs_at(const struct checked_vm *vm, uint64_t generation)
 /* The coordinator sends an order as soon as it has granted a generation, so the order can arrive
  * while that grant is being applied. The guest has usually run all the time, and `not-running`
  * would be a false verdict, to which a policy may respond. */
-static void not_running_send(struct health_service *service, const struct health_order *order,
-                             const struct checked_vm *vm)
+static void not_running_answer_or_drop(struct health_service *service,
+                                       const struct health_order *order,
+                                       const struct checked_vm *vm)
 {
     if (!vm || !record_awaits_grant(vm->record, order->generation)) {
         excuse_send(service, order, FOUND_NOT_RUNNING);
@@ -135,7 +136,7 @@ static void on_checked(void *argument, struct health_reading readings[PROPERTY_C
         kept->stage = STAGE_NONE;
         /* What is in transit in a guest that was frozen stays so, and would count against it. */
         if (!runs_at(&checker->vm, kept->order.generation)) {
-            not_running_send(checker->service, &kept->order, &checker->vm);
+            not_running_answer_or_drop(checker->service, &kept->order, &checker->vm);
         } else if (answer_send(checker->service, &kept->order, readings,
                                secret_view(&checker->box_key), &kept->answer) == STATUS_OK) {
             kept->stage = STAGE_ANSWERED;
@@ -281,7 +282,7 @@ void health_service_answer(struct health_service *service, const struct health_o
                            const struct checked_vm *vm, struct health_checker *checker)
 {
     if (!vm || !runs_at(vm, order->generation)) {
-        not_running_send(service, order, vm);
+        not_running_answer_or_drop(service, order, vm);
     } else if (launcher_client_health_version() == 0) {
         excuse_send(service, order, FOUND_NODE_TOO_OLD);
     } else if (!checker) {

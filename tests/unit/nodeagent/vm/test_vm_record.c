@@ -127,6 +127,19 @@ TEST(nothing_runs_before_it_was_granted)
     }
 }
 
+/* In any other state the guest does not run, and a health order for it must get that answer. */
+TEST(only_a_guest_that_can_run_awaits_a_grant)
+{
+    for (enum record_state i = 0; i < RECORD_STATE_COUNT; i++) {
+        struct vm_record record = record_in(i);
+
+        record.granted_generation = GENERATION;
+        assert_false(record_awaits_grant(&record, GENERATION));
+        assert_int_equal(record_awaits_grant(&record, GENERATION + 1),
+                         i == RECORD_PREPARED || i == RECORD_GRANTING || i == RECORD_RUNNING);
+    }
+}
+
 TEST(the_first_outcome_counts)
 {
     struct vm_record record = record_in(RECORD_RUNNING);
