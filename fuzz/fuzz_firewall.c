@@ -1,6 +1,6 @@
 /* A firewall's rules, and the addresses in them: what is taken has one text, which says the same.
  */
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Ranges of addresses, as operators type them: what is taken is shown as a text that reads the
  * same.
  */
-#include "lib/base/ip_range.h"
+#include "lib/base/net/ip_range.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* An operator's list of networks: an address that it excludes is never reached. */
-#include "lib/base/reach.h"
+#include "lib/base/net/reach.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

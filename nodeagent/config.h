@@ -2,7 +2,7 @@
 #ifndef TCCP_NODEAGENT_CONFIG_H
 #define TCCP_NODEAGENT_CONFIG_H
 
-#include "lib/base/reach.h"
+#include "lib/base/net/reach.h"
 
 #include "lib/base/log.h"
 #include "lib/base/sha256.h"

@@ -7,7 +7,7 @@
 #include "lib/base/character.h"
 #include "lib/base/format.h"
 #include "lib/base/time_text.h"
-#include "lib/client/vm/health_text.h"
+#include "lib/client/health/health_text.h"
 #include "lib/client/vm/usage_rates.h"
 #include "lib/client/vm/vm_state.h"
 #include "lib/health/host_trait.h"

@@ -1,7 +1,7 @@
 #include "web/reports.h"
 
 #include "lib/base/text.h"
-#include "lib/client/vm/vm_health.h"
+#include "lib/client/health/vm_health.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "cli/common/settings.h"
 
 #include "lib/appliance/host_access.h"
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"
 #include "lib/daemon/config_file.h"

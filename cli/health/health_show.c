@@ -5,7 +5,7 @@
 
 #include "lib/base/protobuf.h"
 #include "lib/client/base/wire.h"
-#include "lib/client/vm/health_text.h"
+#include "lib/client/health/health_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>

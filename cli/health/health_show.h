@@ -4,7 +4,7 @@
 
 #include "cli/common/vm_command.h"
 
-#include "lib/client/vm/health_reports.h"
+#include "lib/client/health/health_reports.h"
 
 /* {name, vm, verdict, properties}. name and answer: NULL for the reports of a file. */
 struct value *health_value(const char *name, const struct health_reports *reports,

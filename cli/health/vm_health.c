@@ -6,8 +6,8 @@
 #include "cli/health/health_show.h"
 
 #include "lib/base/text.h"
-#include "lib/client/vm/health_text.h"
-#include "lib/client/vm/vm_health.h"
+#include "lib/client/health/health_text.h"
+#include "lib/client/health/vm_health.h"
 #include "lib/client/vm/vm_hints.h"
 
 /* --- the command line --- */

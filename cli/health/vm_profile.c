@@ -3,8 +3,8 @@
 #include "cli/common/output.h"
 #include "cli/image/image.h"
 
+#include "lib/client/health/vm_profile.h"
 #include "lib/client/image/image_profile.h"
-#include "lib/client/vm/vm_profile.h"
 
 static const struct column columns[] = {
     {"NAME", "name", 0},

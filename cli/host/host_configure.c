@@ -4,7 +4,7 @@
 #include "cli/host/host_commands.h"
 #include "cli/host/host_conf.h"
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 #include "lib/base/time_text.h"
 
 #include <string.h>

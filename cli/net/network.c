@@ -5,7 +5,7 @@
 #include "cli/common/connect.h"
 #include "cli/common/output.h"
 
-#include "lib/base/ip_range.h"
+#include "lib/base/net/ip_range.h"
 #include "lib/base/protobuf.h"
 #include "lib/client/base/size_text.h"
 #include "lib/protocol/net/guest_card.h"

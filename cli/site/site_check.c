@@ -6,7 +6,7 @@
 #include "cli/site/site_strict.h"
 
 #include "lib/attest/certificate_list.h"
-#include "lib/base/reach.h"
+#include "lib/base/net/reach.h"
 #include "lib/client/base/files.h"
 
 #include <stdio.h>

@@ -17,8 +17,8 @@
 #include "lib/base/text.h"
 #include "lib/base/version.h"
 #include "lib/client/base/files.h"
+#include "lib/client/health/health_reports.h"
 #include "lib/client/image/store_client.h"
-#include "lib/client/vm/health_reports.h"
 #include "lib/crypto/entropy.h"
 #include "lib/transport/timer.h"
 

@@ -3,7 +3,7 @@
 #ifndef TCCP_APPLIANCE_DHCP_LEASE_H
 #define TCCP_APPLIANCE_DHCP_LEASE_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 enum { DHCP_NAME_SERVER_COUNT = 3 };
 

@@ -2,7 +2,7 @@
 
 #include "lib/appliance/host_network.h"
 #include "lib/appliance/init_link.h"
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/memory_text.h"
 #include "lib/perimeter/root.h"

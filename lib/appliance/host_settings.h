@@ -11,7 +11,7 @@
 #define TCCP_APPLIANCE_HOST_SETTINGS_H
 
 #include "lib/appliance/image_identity.h"
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 enum {
     HOST_SETTINGS_SIZE_MAX = 3 << 20,

@@ -10,16 +10,16 @@ lib_base_libbase_a_SOURCES = \
 	%D%/descriptor.h \
 	%D%/envelope.c %D%/envelope.h \
 	%D%/fields.h \
-	%D%/firewall.c %D%/firewall.h \
 	%D%/format.h \
 	%D%/histogram.h \
-	%D%/ip.c %D%/ip.h \
-	%D%/ip_range.c %D%/ip_range.h \
-	%D%/reach.c %D%/reach.h \
 	%D%/log.c %D%/log.h \
 	%D%/log_limit.c %D%/log_limit.h \
 	%D%/merkle.c %D%/merkle.h %D%/merkle_tree.c \
 	%D%/message.h \
+	%D%/net/firewall.c %D%/net/firewall.h \
+	%D%/net/ip.c %D%/net/ip.h \
+	%D%/net/ip_range.c %D%/net/ip_range.h \
+	%D%/net/reach.c %D%/net/reach.h \
 	%D%/pem.c %D%/pem.h \
 	%D%/plain_text.c %D%/plain_text.h %D%/plain_text_encode.c %D%/plain_text_internal.h \
 	%D%/protobuf.c %D%/protobuf.h %D%/protobuf_head.c %D%/protobuf_head.h %D%/protobuf_within.c \

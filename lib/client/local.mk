@@ -51,6 +51,10 @@ lib_client_libclient_a_SOURCES = \
 	%D%/disk/owner_change.c %D%/disk/owner_change.h \
 	%D%/disk/snapshot.c %D%/disk/snapshot.h \
 	%D%/disk/snapshot_restore.c %D%/disk/snapshot_restore.h \
+	%D%/health/health_reports.c %D%/health/health_reports.h \
+	%D%/health/health_text.c %D%/health/health_text.h \
+	%D%/health/vm_health.c %D%/health/vm_health.h \
+	%D%/health/vm_profile.c %D%/health/vm_profile.h \
 	%D%/image/backup_info.c %D%/image/backup_info.h \
 	%D%/image/default_user.c %D%/image/default_user.h \
 	%D%/image/wrapped_key.c %D%/image/wrapped_key.h \
@@ -94,8 +98,6 @@ lib_client_libclient_a_SOURCES = \
 	%D%/store/image_users.c %D%/store/image_users.h \
 	%D%/vm/console_stream.c %D%/vm/console_stream.h \
 	%D%/vm/disk_copies.c %D%/vm/disk_copies.h \
-	%D%/vm/health_reports.c %D%/vm/health_reports.h \
-	%D%/vm/health_text.c %D%/vm/health_text.h \
 	%D%/vm/listed_disk.c %D%/vm/listed_disk.h \
 	%D%/vm/migration_text.c %D%/vm/migration_text.h \
 	%D%/vm/former_keys.c %D%/vm/former_keys.h \
@@ -110,13 +112,11 @@ lib_client_libclient_a_SOURCES = \
 	%D%/vm/vm_disk_text.c %D%/vm/vm_disk_text.h \
 	%D%/vm/vm_find.c %D%/vm/vm_find.h \
 	%D%/vm/vm_goal.c %D%/vm/vm_goal.h \
-	%D%/vm/vm_health.c %D%/vm/vm_health.h \
 	%D%/vm/vm_hints.c %D%/vm/vm_hints.h \
 	%D%/vm/vm_migrate.c %D%/vm/vm_migrate.h \
 	%D%/vm/owned_labels.c %D%/vm/owned_labels.h \
 	%D%/vm/vm_owner.c %D%/vm/vm_owner.h \
 	%D%/vm/vm_plan.c %D%/vm/vm_plan.h \
-	%D%/vm/vm_profile.c %D%/vm/vm_profile.h \
 	%D%/vm/vm_proof.c %D%/vm/vm_proof.h \
 	%D%/vm/vm_protection.c %D%/vm/vm_protection.h \
 	%D%/vm/vm_query.c %D%/vm/vm_query.h \

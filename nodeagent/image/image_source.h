@@ -20,7 +20,7 @@ static inline uint64_t image_blob_size_max(const struct image_blob *blob)
 /* The operator's word about servers (docs/man/nodeagent.conf.5). */
 struct download_settings {
     const char *program;  /* tccp-fetch */
-    const char *networks; /* as lib/base/reach.h has them */
+    const char *networks; /* as lib/base/net/reach.h has them */
     const char *ca_path;  /* NULL: the system's */
     unsigned patience_s;
     const char *scratch_directory; /* for a file on its way to a backup */

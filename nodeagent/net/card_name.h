@@ -5,7 +5,7 @@
 #ifndef TCCP_NODEAGENT_PORT_CARD_NAME_H
 #define TCCP_NODEAGENT_PORT_CARD_NAME_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 enum { CARD_INSTANCE_MAX = (1 << 24) - 1 };
 

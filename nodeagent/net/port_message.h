@@ -2,7 +2,7 @@
 #ifndef TCCP_NODEAGENT_PORT_PORT_MESSAGE_H
 #define TCCP_NODEAGENT_PORT_PORT_MESSAGE_H
 
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 #include "lib/protocol/net/guest_card.h"
 
 enum port_request_kind { PORT_ASK_HELLO = 1, PORT_MAKE, PORT_KEEP };

@@ -3,7 +3,7 @@
 #include "lib/base/log.h"
 #include "lib/base/message.h"
 #include "tcd/admin/admin_list.h"
-#include "tcd/admin/change_effect.h"
+#include "tcd/admin/change/change_effect.h"
 #include "tcd/nodes/node_server.h"
 
 /* A request, and what is known about its command before the effect is. */

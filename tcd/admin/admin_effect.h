@@ -1,6 +1,6 @@
 /* The last step of `perimeter apply` and `node revoke`: the leader works out the effect of the
- * command (tcd/admin/change_effect.h). It answers a preview with that effect. Otherwise it proposes
- * the command, unless the command has a consequence that the request does not accept. */
+ * command (tcd/admin/change/change_effect.h). It answers a preview with that effect. Otherwise it
+ * proposes the command, unless the command has a consequence that the request does not accept. */
 #ifndef TCCP_TCD_ADMIN_EFFECT_H
 #define TCCP_TCD_ADMIN_EFFECT_H
 

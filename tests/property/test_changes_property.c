@@ -11,7 +11,7 @@
 #include "lib/base/protobuf.h"
 #include "lib/base/text.h"
 #include "lib/perimeter/manifest_text.h"
-#include "tcd/admin/change_effect.h"
+#include "tcd/admin/change/change_effect.h"
 #include "tcd/core/disk/disk_erasure.h"
 #include "tcd/core/disk/disk_heirs.h"
 #include "tcd/core/disk/second_disks.h"

@@ -14,8 +14,8 @@ SUBFOLDERS="tcd/core tcd/replication tcd/state tcd/keys tcd/audit tcd/backup tcd
 nodeagent/launcher nodeagent/registration nodeagent/rpc nodeagent/qmp nodeagent/qemu nodeagent/common nodeagent/share nodeagent/pool
 nodeagent/host nodeagent/storage nodeagent/net nodeagent/image nodeagent/disk nodeagent/health nodeagent/console
 nodeagent/migration nodeagent/vm
-lib/client/base lib/client/session lib/client/share lib/client/image lib/client/library lib/client/vm lib/client/disk
-lib/client/store lib/client/launch lib/client/backup lib/client/audit
+lib/client/base lib/client/session lib/client/share lib/client/image lib/client/library lib/client/vm
+lib/client/health lib/client/disk lib/client/store lib/client/launch lib/client/backup lib/client/audit
 cli/common cli/policy cli/inventory cli/perimeter cli/image cli/disk cli/net cli/health cli/console cli/ssh cli/vm
 cli/backup cli/apply cli/audit cli/tenant cli/node cli/cluster cli/host cli/site cli/doctor cli/ec2 cli/on_demand"
 # The sandboxed programs of a node stand last, so that the agent cannot include them.

@@ -14,7 +14,7 @@
 
 #include "cli/ec2/model/records.h"
 
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 
 #include "proto/admin.pb-c.h"
 

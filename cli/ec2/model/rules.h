@@ -11,7 +11,7 @@
 #include "cli/ec2/model/records.h"
 #include "cli/ec2/wire/error.h"
 
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 
 #define EC2_DEFAULT_GROUP "default"
 

@@ -3,8 +3,8 @@
 #include "lib/client/backup/backup_disk.h"
 #include "lib/client/backup/vm_extras.h"
 #include "lib/client/base/files.h"
+#include "lib/client/health/vm_profile.h"
 #include "lib/client/image/image_protection.h"
-#include "lib/client/vm/vm_profile.h"
 #include "lib/protocol/vm/vm_spec_forms.h"
 
 #include <stdlib.h>

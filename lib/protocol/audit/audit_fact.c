@@ -1,6 +1,6 @@
 #include "lib/protocol/audit/audit_fact.h"
 
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef TCCP_PROTOCOL_GUEST_CARD_H
 #define TCCP_PROTOCOL_GUEST_CARD_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 #include "lib/base/typed.h"
 
 enum {

@@ -14,7 +14,7 @@
 #ifndef TCCP_PROTOCOL_PRIVATE_NETWORK_H
 #define TCCP_PROTOCOL_PRIVATE_NETWORK_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 #include "lib/base/typed.h"
 
 #include <string.h>

@@ -9,7 +9,7 @@
 #define TCCP_PROTOCOL_GUEST_SETUP_H
 
 #include "lib/base/canonical.h"
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 #include "lib/crypto/hpke.h"
 #include "lib/protocol/net/guest_card.h"
 #include "lib/protocol/types/guest_format.h"

@@ -2,7 +2,7 @@
 #ifndef TCCP_NODEAGENT_FETCH_DOWNLOAD_H
 #define TCCP_NODEAGENT_FETCH_DOWNLOAD_H
 
-#include "lib/base/reach.h"
+#include "lib/base/net/reach.h"
 #include "nodeagent/image/fetch_call.h"
 
 enum { DOWNLOAD_WHY_SIZE = 200 };

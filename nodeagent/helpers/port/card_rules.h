@@ -8,7 +8,7 @@
 
 #include "nodeagent/net/card_name.h"
 
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 #include "lib/protocol/net/guest_card.h"
 
 enum { CARD_RULES_SIZE_MAX = 32 * 1024 }; /* of one card's text */

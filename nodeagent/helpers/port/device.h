@@ -4,7 +4,7 @@
 
 #include "nodeagent/helpers/port/netlink.h"
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 enum { NET_DEVICE_NAME_SIZE = 16 };
 

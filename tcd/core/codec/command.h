@@ -12,8 +12,8 @@
 
 #include "lib/attest/tpm_structures.h"
 #include "lib/base/capability.h"
-#include "lib/base/firewall.h"
-#include "lib/base/ip_range.h"
+#include "lib/base/net/firewall.h"
+#include "lib/base/net/ip_range.h"
 #include "lib/base/refusal.h"
 #include "lib/health/verdict.h"
 #include "lib/protocol/audit/audit_fact.h"

@@ -1,5 +1,5 @@
 /* What the client advises about a VM in each of its states, and how it shows a verdict. */
-#include "lib/client/vm/health_text.h"
+#include "lib/client/health/health_text.h"
 #include "lib/client/vm/vm_hints.h"
 
 #include "tests/support/base/test.h"

@@ -1,6 +1,6 @@
 #include "tests/support/base/test.h"
 
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "tests/support/base/test.h"
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 #include <stdio.h>
 

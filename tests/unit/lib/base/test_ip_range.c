@@ -1,4 +1,4 @@
-#include "lib/base/ip_range.h"
+#include "lib/base/net/ip_range.h"
 
 #include "tests/support/base/test.h"
 

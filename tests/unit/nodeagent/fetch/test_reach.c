@@ -1,7 +1,7 @@
 /* Which addresses a node fetches from. Nothing here connects anywhere. */
 #include "tests/support/base/test.h"
 
-#include "lib/base/reach.h"
+#include "lib/base/net/reach.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* What the operator is told about a change. tests/property/test_changes_property.c checks that the
  * consequences are the real ones. */
-#include "tcd/admin/change_effect.h"
+#include "tcd/admin/change/change_effect.h"
 
 #include "tests/unit/tcd/core/second_disk_steps.h"
 

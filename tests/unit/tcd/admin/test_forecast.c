@@ -1,5 +1,5 @@
 /* What the leader can tell in advance about a host under a new policy. */
-#include "tcd/admin/forecast.h"
+#include "tcd/admin/change/forecast.h"
 
 #include "lib/perimeter/manifest_text.h"
 #include "tests/support/base/test.h"

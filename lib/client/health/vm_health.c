@@ -1,4 +1,4 @@
-#include "lib/client/vm/vm_health.h"
+#include "lib/client/health/vm_health.h"
 
 #include "lib/base/time_text.h"
 #include "lib/client/vm/vm_hints.h"

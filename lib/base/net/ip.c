@@ -1,4 +1,4 @@
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 #include "lib/base/text.h"
 

@@ -1,4 +1,4 @@
-#include "lib/client/vm/vm_profile.h"
+#include "lib/client/health/vm_profile.h"
 
 #include "lib/base/text.h"
 #include "lib/client/base/files.h"

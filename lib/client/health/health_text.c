@@ -1,4 +1,4 @@
-#include "lib/client/vm/health_text.h"
+#include "lib/client/health/health_text.h"
 
 #include "lib/base/time_text.h"
 #include "lib/health/verdict.h"

@@ -8,7 +8,7 @@
 #ifndef TCCP_CLIENT_VM_HEALTH_H
 #define TCCP_CLIENT_VM_HEALTH_H
 
-#include "lib/client/vm/health_reports.h"
+#include "lib/client/health/health_reports.h"
 
 struct attest_request {
     unsigned property_count; /* 0: the usual ones, or all if it stops */

@@ -1,4 +1,4 @@
-#include "tcd/admin/strict_check.h"
+#include "tcd/admin/change/strict_check.h"
 
 #include "lib/attest/host_profile.h"
 #include "tcd/core/codec/level.h"

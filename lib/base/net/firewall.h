@@ -7,7 +7,7 @@
 #ifndef TCCP_BASE_FIREWALL_H
 #define TCCP_BASE_FIREWALL_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 #include "lib/base/refusal.h"
 
 enum { FIREWALL_RULE_COUNT_MAX = 32, FIREWALL_TEXT_LENGTH_MAX = 2047 };

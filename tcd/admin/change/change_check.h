@@ -4,7 +4,7 @@
  * later document would mend it: an epoch or seed that not all members have stored, members
  * that go faster than the others can take their place, nobody left who may apply the next manifest,
  * members that would have to halt. What an operator may want despite the harm is in
- * tcd/admin/change_effect.h.
+ * tcd/admin/change/change_effect.h.
  */
 #ifndef TCCP_TCD_CHANGE_CHECK_H
 #define TCCP_TCD_CHANGE_CHECK_H

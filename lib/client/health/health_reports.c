@@ -1,4 +1,4 @@
-#include "lib/client/vm/health_reports.h"
+#include "lib/client/health/health_reports.h"
 
 #include "lib/client/base/files.h"
 #include "lib/client/session/trust.h"

@@ -1,5 +1,5 @@
 /* The part of a change's effect that concerns nodes, and the VMs and disks that depend on them. */
-#include "tcd/admin/change_effect.h"
+#include "tcd/admin/change/change_effect.h"
 
 #include "lib/base/table.h"
 #include "tcd/core/disk/disk_heirs.h"

@@ -1,4 +1,4 @@
-#include "tcd/admin/change_effect.h"
+#include "tcd/admin/change/change_effect.h"
 
 #include "lib/base/format.h"
 #include "tcd/core/tenant/sponsors.h"

@@ -1,4 +1,4 @@
-#include "tcd/admin/forecast.h"
+#include "tcd/admin/change/forecast.h"
 
 #include "lib/base/format.h"
 

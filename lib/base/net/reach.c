@@ -1,4 +1,4 @@
-#include "lib/base/reach.h"
+#include "lib/base/net/reach.h"
 
 #include <string.h>
 

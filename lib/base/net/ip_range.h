@@ -6,7 +6,7 @@
 #ifndef TCCP_BASE_IP_RANGE_H
 #define TCCP_BASE_IP_RANGE_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 struct ip_range {
     struct ip_address first, last; /* both belong to it; without them there is no range */

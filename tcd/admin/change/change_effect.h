@@ -18,7 +18,7 @@
 #ifndef TCCP_TCD_CHANGE_EFFECT_H
 #define TCCP_TCD_CHANGE_EFFECT_H
 
-#include "tcd/admin/forecast.h"
+#include "tcd/admin/change/forecast.h"
 #include "tcd/core/cluster/documents.h"
 #include "tcd/members/membership_plan.h"
 

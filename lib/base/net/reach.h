@@ -7,7 +7,7 @@
 #ifndef TCCP_BASE_REACH_H
 #define TCCP_BASE_REACH_H
 
-#include "lib/base/ip.h"
+#include "lib/base/net/ip.h"
 
 enum { REACH_RULE_COUNT_MAX = 64, REACH_TEXT_SIZE = REACH_RULE_COUNT_MAX * 52 };
 #define REACH_PUBLIC "public"

@@ -1,4 +1,4 @@
-#include "lib/base/firewall.h"
+#include "lib/base/net/firewall.h"
 
 #include "lib/base/typed.h"
 
