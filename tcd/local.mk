@@ -75,11 +75,11 @@ tcd_libtcd_a_SOURCES = \
 	%D%/admin/admin_vms.c %D%/admin/admin_vms.h \
 	%D%/admin/admission.c %D%/admin/admission.h \
 	%D%/admin/authorize.c %D%/admin/authorize.h \
-	%D%/admin/change/change_check.c %D%/admin/change/change_check.h \
+	%D%/admin/change_check.c %D%/admin/change_check.h \
+	%D%/admin/rotation_check.c %D%/admin/rotation_check.h \
 	%D%/admin/change/change_effect.c %D%/admin/change/change_effect.h \
 	%D%/admin/change/change_effect_nodes.c \
 	%D%/admin/change/forecast.c %D%/admin/change/forecast.h \
-	%D%/admin/change/rotation_check.c %D%/admin/change/rotation_check.h \
 	%D%/admin/change/strict_check.c %D%/admin/change/strict_check.h \
 	%D%/audit/audit_budget.c %D%/audit/audit_budget.h \
 	%D%/audit/audit_log.c %D%/audit/audit_log.h \

@@ -3,7 +3,7 @@
 #include "lib/base/typed.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_effect.h"
-#include "tcd/admin/change/change_check.h"
+#include "tcd/admin/change_check.h"
 #include "tcd/members/leadership.h"
 #include "tcd/members/levels.h"
 #include "tcd/replication/replica.h"

@@ -4,9 +4,9 @@
 #include "lib/perimeter/closed_members.h"
 #include "lib/transport/timer.h"
 #include "tcd/admin/admin_effect.h"
-#include "tcd/admin/change/change_check.h"
-#include "tcd/admin/change/rotation_check.h"
 #include "tcd/admin/change/strict_check.h"
+#include "tcd/admin/change_check.h"
+#include "tcd/admin/rotation_check.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* Documents that a coordinator would not outlive. The state and the seed are real. */
-#include "tcd/admin/change/change_check.h"
+#include "tcd/admin/change_check.h"
 
 #include "tests/support/base/test.h"
 #include "tests/support/cluster/leader_fixture.h"

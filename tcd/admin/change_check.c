@@ -1,6 +1,6 @@
-#include "tcd/admin/change/change_check.h"
+#include "tcd/admin/change_check.h"
 
-#include "tcd/admin/change/rotation_check.h"
+#include "tcd/admin/rotation_check.h"
 #include "tcd/core/tenant/sponsors.h"
 #include "tcd/members/ek_ends.h"
 

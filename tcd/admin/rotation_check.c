@@ -1,4 +1,4 @@
-#include "tcd/admin/change/rotation_check.h"
+#include "tcd/admin/rotation_check.h"
 
 #include "lib/perimeter/closed_members.h"
 #include "lib/perimeter/endorsement_request.h"
