@@ -3,8 +3,9 @@
  * - Its directory gets its final name only when it is complete.
  * - Work that fails or is cancelled leaves no file behind, and no key.
  * - Work that is killed leaves its directory, which the next work with that name removes.
- * - The directory of running work is never removed. Work locks its directory and then marks it, and
- *   only a marked directory without a lock is a leftover. Clients before 0.5 do neither.
+ * - The directory of work that runs on this machine is never removed. Work locks its directory and
+ *   then marks it, and only a marked directory without a lock is a leftover. Clients before 0.5 do
+ *   neither.
  */
 #ifndef TCCP_CLIENT_IMAGE_WORK_H
 #define TCCP_CLIENT_IMAGE_WORK_H
