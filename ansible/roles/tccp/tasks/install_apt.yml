@@ -7,3 +7,4 @@
     allow_downgrade: true
     install_recommends: false
     update_cache: true
+    lock_timeout: 300
