@@ -241,6 +241,19 @@ ran() {
     ran 'one=a b,two=a b'
 }
 
+@test "nothing outlives a test, not even a daemon with its own session and environment, or that daemon's child" {
+    cat >build/two <<'END'
+mkfifo started
+env -i setsid --fork sh -c 'setsid sleep 600 & echo $$ $! >started; wait' </dev/null >/dev/null 2>&1
+cat started >daemons
+echo "ok 1 - it works"
+END
+    checks 0 '1 passed, 0 failed' two
+    read -r daemon child <build/daemons
+    refute pid_alive "$daemon"
+    refute pid_alive "$child"
+}
+
 @test "an interruption ends the tests and their daemons, and the next run continues" {
     only_with_all
     program bin/weed </dev/null
