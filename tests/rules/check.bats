@@ -242,6 +242,7 @@ ran() {
 }
 
 @test "nothing outlives a test, not even a daemon with its own session and environment, or that daemon's child" {
+    # Nothing waits for this sleep: it stands for a process that runs until it is killed.
     cat >build/two <<'END'
 mkfifo started
 env -i setsid --fork sh -c 'setsid sleep 600 & echo $$ $! >started; wait' </dev/null >/dev/null 2>&1
