@@ -85,10 +85,12 @@ host_files()
     printf '%s' "$files"
 }
 
-# The libraries that a program is linked with, the loader among them.
+# The libraries that a program is linked with, the loader among them. A host has no ld.so.cache, so it finds only those
+# in Debian's directory. This machine's cache may prefer others, such as the libgcc_s of a compiler in /opt.
 host_libraries()
 {
-    ldd "$@" | sed -nE 's/.*(=> )(\/[^ ]+) .*/\2/p; s/^\s+(\/[^ ]+) \(.*/\1/p' | sort -u
+    LD_LIBRARY_PATH=/lib/x86_64-linux-gnu ldd "$@" |
+        sed -nE 's/.*(=> )(\/[^ ]+) .*/\2/p; s/^\s+(\/[^ ]+) \(.*/\1/p' | sort -u
 }
 
 # Into their places below a root.
